@@ -118,6 +118,7 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 		expected := p.ExpectedResult()
 		page.IsApprovedByReview, page.HowToApply = true, ci.HowToApply(request, effects, expected, c.mergeApproves)
 		planned = &ci.Plan{Effects: effects, Outcome: expected, Markdown: page.Markdown(), HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt}
+		planned.OmitsConfiguration = !review.AppliesConfiguration(p)
 		planned.Inputs = inputFiles(a.Config())
 		if until := p.BegunUntil(); !until.IsZero() {
 			planned.Lifetime = until.Sub(p.PlannedAt)

@@ -28,6 +28,7 @@ func newCICommand(a *app) *cobra.Command {
 		Long: `Detects GitHub, GitLab, Gitea or Forgejo, and the event that started the job.
 
   pull request  validate, plan, and show the plan in one comment
+  merge queue   validate, and fail unless an approval counts
   merge         apply the approved effects, and add the result to that comment
   schedule      fail on drift, or if status fails
   manual run    plan REQUEEN_REQUEST; with that plan's REQUEEN_DIGEST, apply it

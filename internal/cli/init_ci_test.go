@@ -85,6 +85,8 @@ func TestInitCIKeepsEditedFiles(t *testing.T) {
 	c := newCIClone(t)
 	c.sh("git symbolic-ref HEAD refs/heads/trunk; echo 'build: {script: make}' >.gitlab-ci.yml")
 	c.init("-out prod -ci=gitlab", 0, "add this to .gitlab-ci.yml")
+	c.sh("sed -i '/^workflow:/d; /auto_cancel/d' .gitlab/requeen-prod.yml") // as earlier releases wrote it
+	c.init("-out prod -ci=gitlab", 0, "on_new_commit: none")
 	c.init("-out prod -ci=github", 0)
 	c.sh(`sed -i s/=review/=merge/ .github/workflows/*
 		sed -i 's/^cluster.*/&\n  unlock_key = env("UNLOCK_KEY")/' prod/cluster.rq.hcl`)

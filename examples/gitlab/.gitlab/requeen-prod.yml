@@ -1,4 +1,7 @@
 # Written by requeen init. Whoever can push a branch can use the project's variables, and so reach the hosts.
+workflow:
+  auto_cancel: { on_new_commit: none } # or the next merge would cancel a job that waits for the runner
+
 variables:
   REQUEEN_REQUEST: { value: "", description: "Flags to plan with, such as -restore=latest -only=application.shop" }
   REQUEEN_DIGEST: { value: "", description: "To apply the plan: the digest that the previous run printed" }

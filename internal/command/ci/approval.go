@@ -7,47 +7,130 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// refusal returns why a merged pull request does not approve a plan, or "" if it does.
-func (r *Runner) refusal(ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan) (string, error) {
-	switch {
-	case len(request) > 0 && c.claimedStatus().hasStarted():
-		return "An earlier job has started this request, and may have finished. A second restore could overwrite newer data,\n" +
-			"so this plan omits any -restore. If nothing was restored, run the workflow manually with the original request.", nil
-	case c.id != 0 && c.Status == "":
-		return "The comment with the plan was edited, or the secret that signs it has changed.", nil
-	case c.Commit != pull.Head || c.ShownAt.IsZero() || c.plan == "" || pull.MergedAt.Before(c.ShownAt):
-		return "No unedited comment showed the plan of the last commit when the pull request was merged.", nil
-	case !slices.Equal(c.Request, request):
+// refusalReason returns why a merged pull request does not approve a plan, or "" if it does.
+func (r *Runner) refusalReason(
+	ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan,
+) (string, error) {
+	if len(request) > 0 && c.claimedStatus().hasStarted() {
+		return "An earlier job has started this request, and may have finished. " +
+			"A second restore could overwrite newer data,\nso this plan omits any -restore. " +
+			"If nothing was restored, run the workflow manually with the original request.", nil
+	}
+	if reason := r.commentProblem(pull, c); reason != "" {
+		return reason, nil
+	}
+	if !slices.Equal(c.Request, request) {
 		return "The merged request differs from the reviewed one.", nil
-	case !c.ExpiresAt.IsZero() && r.Now().After(c.ExpiresAt):
-		return "The reviewed plan expired at " + words.Time(c.ExpiresAt) + ".", nil
 	}
 	if differences := c.differences(p.Effects); len(differences) > 0 {
-		return "The effects differ from the reviewed ones:\n" + strings.Join(differences, "\n"), nil
+		return describeDifferences(differences), nil
 	}
+	return r.reviewProblem(ctx, pull, c)
+}
+
+func describeDifferences(differences []string) string {
+	return "The effects differ from the reviewed ones:\n" + strings.Join(differences, "\n")
+}
+
+// approvalProblem returns why the effects in a pull request's comment are not approved, or "" if they are.
+func (r *Runner) approvalProblem(ctx context.Context, pull forge.PullRequest, c *comment) (string, error) {
+	if reason := r.commentProblem(pull, c); reason != "" {
+		return reason, nil
+	}
+	return r.reviewProblem(ctx, pull, c)
+}
+
+// commentProblem returns why a comment can't be the basis of an approval, or "" if it can.
+func (r *Runner) commentProblem(pull forge.PullRequest, c *comment) string {
+	switch {
+	case c.id != 0 && c.Status == "":
+		return "The comment with the plan was edited, or the secret that signs it has changed."
+	case !c.showedPlanBeforeMerge(pull):
+		return "No unedited comment showed the plan of the last commit before the merge."
+	case !c.ExpiresAt.IsZero() && r.Now().After(c.ExpiresAt):
+		return "The reviewed plan expired at " + words.Time(c.ExpiresAt) + "."
+	}
+	return ""
+}
+
+// reviewProblem returns why no review approves the plan in a comment, or "" if one does or none is required.
+func (r *Runner) reviewProblem(ctx context.Context, pull forge.PullRequest, c *comment) (string, error) {
 	if r.MergeApproves {
 		return "", nil
 	}
-	approvals, err := r.Forge.Approvals(ctx, pull.Number)
+	approver, rejections, err := r.findApprover(ctx, pull, c)
 	if err != nil {
 		return "", err
 	}
-	reason := "No reviewer with write access has approved the plan."
+	if approver == "" {
+		return strings.Join(slices.Insert(rejections, 0, "No reviewer with write access has approved the plan."), "\n"), nil
+	}
+	r.logf("%s has approved these effects in pull request %d.", approver, pull.Number)
+	return "", nil
+}
+
+// findApprover returns a user whose approval counts for the plan in a comment. If there is none, it returns a sentence
+// for each approval that does not count.
+func (r *Runner) findApprover(
+	ctx context.Context, pull forge.PullRequest, c *comment,
+) (approver string, rejections []string, err error) {
+	approvals, err := r.Forge.Approvals(ctx, pull.Number)
+	if err != nil {
+		return "", nil, err
+	}
 	for _, approval := range approvals {
 		switch {
 		case approval.User == pull.Author:
-			reason += fmt.Sprintf("\n%s is the author.", approval.User)
+			rejections = append(rejections, approval.User+" is the author.")
 		case approval.Commit != pull.Head:
-			reason += fmt.Sprintf("\n%s approved another commit.", approval.User)
+			rejections = append(rejections, approval.User+" approved another commit.")
 		case approval.At.Before(c.ShownAt):
-			reason += fmt.Sprintf("\n%s approved before these effects were shown.", approval.User)
+			rejections = append(rejections, approval.User+" approved before these effects were shown.")
 		default:
-			r.logf("%s has approved these effects in pull request %d.", approval.User, pull.Number)
-			return "", nil
+			return approval.User, nil, nil
 		}
 	}
-	return reason, nil
+	return "", rejections, nil
+}
+
+// combineApprovals returns the sum of the approved effects of a merge without a request, and of the earlier merges in
+// its plan. reason says why that sum does not cover the plan, and is "" if it does.
+func (r *Runner) combineApprovals(
+	ctx context.Context, own unappliedMerge, earlier []unappliedMerge, p *Plan,
+) (approved review.Effects, reason string, err error) {
+	isRerun := own.comment.Status.hasStarted()
+	var problems []string
+	for _, merge := range append(slices.Clone(earlier), own) {
+		var problem string
+		switch isOwn := merge.comment == own.comment; {
+		case isOwn && !merge.comment.hasEffects():
+			continue
+		case merge.hasRequest:
+			problem = "It has a request, which only its own job or a manual run can apply."
+		case !isOwn && !isRerun && merge.comment.claimedStatus().isAfterMerge():
+			// Somebody may be investigating that failure, and would not expect another merge to try again.
+			problem = "An earlier job has refused it, or has not finished it."
+		default:
+			if problem, err = r.approvalProblem(ctx, merge.pull, merge.comment); err != nil {
+				return review.Effects{}, "", err
+			}
+		}
+		if problem == "" {
+			approved = approved.Union(merge.comment.Effects)
+		} else {
+			problems = append(problems, fmt.Sprintf("Pull request %d: %s", merge.pull.Number, problem))
+		}
+	}
+	differences := review.Compare(approved, p.Effects)
+	switch {
+	case len(differences) == 0:
+		return approved, "", nil
+	case len(problems) > 0:
+		return review.Effects{}, strings.Join(problems, "\n"), nil
+	}
+	return review.Effects{}, describeDifferences(differences), nil
 }

@@ -16,6 +16,7 @@ func TestApprovals(t *testing.T) {
 	declare := func(changes ...string) action { return func(w *team, _ *apitest.Pull) { w.changes = changes } }
 	var (
 		approve = reviewBy(apitest.Writer, apitest.Approved)
+		revoke  = reviewBy(apitest.Writer, apitest.Dismissed)
 		remark  = reviewBy(apitest.Writer, apitest.Commented)
 		worsen  = declare("drain w1", "stop pay")
 		plan    = func(w *team, p *apitest.Pull) { w.succeeds(forge.PullRequestEvent, p) }
@@ -57,7 +58,7 @@ func TestApprovals(t *testing.T) {
 		"remarks around an approval": {[]action{plan, remark, remark, approve, remark}, ""},
 		"the same effects again":     {[]action{plan, approve, plan}, ""},
 		"a temporary failure":        {[]action{plan, approve, failToPlan, plan}, ""},
-		"approved again":             {[]action{plan, approve, push, plan, approve}, ""},
+		"approved again":             {[]action{plan, approve, push, plan, revoke, approve}, ""},
 		"an edit is replaced":        {[]action{plan, edit, plan, approve}, ""},
 		"a lone maintainer":          {[]action{alone, plan}, ""},
 
@@ -120,5 +121,61 @@ func TestAnEditThatWasUndone(t *testing.T) {
 		} else {
 			w.fails(forge.PushEvent, p, "before these effects")
 		}
+	})
+}
+
+func TestAnOutdatedApprovalIsReportedBeforeTheMerge(t *testing.T) {
+	onEachForge(t, func(w *team) {
+		p := w.propose("drain w1")
+		w.approve(p)
+		w.Push(p)
+		w.succeeds(forge.PullRequestEvent, p)
+		w.wantComment(p, "[!WARNING]", "writer approved another commit")
+		if mentionsRevoking := strings.Contains(p.Comments[0].Body, "revoke"); mentionsRevoking != (w.Kind == forge.GitLab) {
+			t.Errorf("only on GitLab, an approval has to be revoked first:\n%s", p.Comments[0].Body)
+		}
+		w.Review(p, apitest.Writer, apitest.Dismissed)
+		w.approve(p)
+		w.succeeds(forge.PullRequestEvent, p)
+		if strings.Contains(p.Comments[0].Body, "[!WARNING]") {
+			t.Errorf("the new approval counts:\n%s", p.Comments[0].Body)
+		}
+	})
+}
+
+func TestAnOutdatedApprovalStopsAnAutomaticMerge(t *testing.T) {
+	onEachForge(t, func(w *team) {
+		if w.Kind == forge.Gitea { // Its API does not reveal an automatic merge.
+			return
+		}
+		p := w.Open("prod/cluster.rq.hcl")
+		p.HasAutoMerge = true
+		w.approve(p)
+		w.succeeds(forge.PullRequestEvent, p) // A plan without effects needs no approval.
+		w.changes = []string{"drain w1"}
+		w.fails(forge.PullRequestEvent, p, "before these effects")
+		w.runner.MergeApproves = true
+		w.succeeds(forge.PullRequestEvent, p)
+	})
+}
+
+func TestAMergeQueueAdmitsOnlyApprovedPlans(t *testing.T) {
+	onEachForge(t, func(w *team) {
+		if w.Kind == forge.Gitea { // It has no merge queue.
+			return
+		}
+		w.succeeds(forge.MergeQueueEvent, w.Open("README.md"))
+		w.succeeds(forge.MergeQueueEvent, w.propose())
+		w.fails(forge.MergeQueueEvent, w.Open("prod/cluster.rq.hcl"), "No unedited comment")
+		p := w.propose("drain w1")
+		reviewed := p.Comments[0].Body
+		w.fails(forge.MergeQueueEvent, p, "No reviewer")
+		w.approve(p)
+		w.changes = []string{"label w2", "drain w1"} // Another pull request is ahead in the queue.
+		w.succeeds(forge.MergeQueueEvent, p)
+		w.wantComment(p, reviewed)
+		w.validation.Failed = true
+		w.fails(forge.MergeQueueEvent, p, "")
+		w.wantApplied()
 	})
 }

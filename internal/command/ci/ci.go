@@ -43,13 +43,15 @@ type Result struct {
 
 // Plan is what a job needs to know of a plan.
 type Plan struct {
-	Effects   review.Effects
-	Outcome   outcome.Result // of its apply, if all steps succeed
-	Markdown  string
-	Inputs    []string // the files that the configuration reads, relative to its directory
-	HasSteps  bool
-	PlannedAt time.Time
-	Lifetime  time.Duration // for how long the plan may be started; 0 for no limit
+	Effects  review.Effects
+	Outcome  outcome.Result // of its apply, if all steps succeed
+	Markdown string
+	Inputs   []string // the files that the configuration reads, relative to its directory
+	HasSteps bool
+	// OmitsConfiguration is set if the plan only restores the parts, or makes the backups, that its request names.
+	OmitsConfiguration bool
+	PlannedAt          time.Time
+	Lifetime           time.Duration // for how long the plan may be started; 0 for no limit
 }
 
 // ErrFailed ends a job whose log already shows the cause.
@@ -71,6 +73,8 @@ type Runner struct {
 	Log   io.Writer
 	Now   func() time.Time
 	After func(time.Duration) <-chan time.Time
+
+	defaultBranch string
 }
 
 // Run handles the job's event.
@@ -80,16 +84,20 @@ func (r *Runner) Run(ctx context.Context) error {
 
 func (r *Runner) dispatch(ctx context.Context) error {
 	branch, err := r.Forge.DefaultBranch(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	r.defaultBranch = branch.Name
+	switch {
 	case r.Job.Event == forge.PullRequestEvent:
-		return r.planPullRequest(ctx, branch)
+		return r.planPullRequest(ctx)
+	case r.Job.Event == forge.MergeQueueEvent:
+		return r.checkQueuedPullRequest(ctx)
 	case r.Job.Branch != branch.Name:
 		return problem(fmt.Sprintf("This %s is not on the default branch", r.Job.Event), unchanged,
 			fmt.Sprintf("open a pull request, or run the workflow on %s", branch.Name))
 	case r.Job.Event == forge.PushEvent:
-		return r.applyPush(ctx)
+		return r.handlePush(ctx)
 	case r.Job.Event == forge.ManualEvent:
 		return r.runManually(ctx)
 	}

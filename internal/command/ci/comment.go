@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/hmac"
-	"fmt"
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/requeen/requeen/internal/world/forge"
 )
 
 const (
@@ -24,12 +25,28 @@ type comment struct {
 	record            // zero unless it is authentic
 	number, id int64  // id is 0 if there is no comment to edit
 	plan       string // as markdown
+	// title is the heading of the last plan that the comment has shown, or "" if there was none.
+	title string
 	// unverified is the status that a comment claims whose signature is wrong. It never permits an apply.
 	unverified status
 }
 
 // claimedStatus also believes a comment whose signature is wrong, so it must never permit an apply.
 func (c *comment) claimedStatus() status { return cmp.Or(c.Status, c.unverified) }
+
+// hasAppliedConfiguration reports whether a job has applied the whole configuration of this merge or of a later commit.
+func (c *comment) hasAppliedConfiguration() bool {
+	return c.claimedStatus().hasSucceeded() && !c.OmitsConfiguration
+}
+
+// showedPlanBeforeMerge reports whether the comment has the plan of the pull request's last commit, and already had it
+// at the time of the merge, if there was one.
+func (c *comment) showedPlanBeforeMerge(pull forge.PullRequest) bool {
+	if c.Commit != pull.Head || c.ShownAt.IsZero() || c.plan == "" {
+		return false
+	}
+	return pull.MergedAt.IsZero() || !pull.MergedAt.Before(c.ShownAt)
+}
 
 var headlines = map[status]string{
 	planned: "Planned.", planFailed: "The plan failed.", applying: "Applying.",
@@ -38,45 +55,69 @@ var headlines = map[status]string{
 
 func (r *Runner) marker() string { return "<!-- requeen ci " + url.QueryEscape(r.Directory) + " " }
 
-// findComment returns the first authentic comment. Without one it returns an empty comment, which replaces an edited
-// one of the jobs' own account.
+// findComment returns the authentic comment that a job has written last. There can be several if the token's account
+// has changed. If the jobs' account has only a comment with a wrong signature, the result is an empty comment that will
+// replace that one.
 func (r *Runner) findComment(ctx context.Context, number int64) (*comment, error) {
 	all, err := r.Forge.Comments(ctx, number)
 	if err != nil {
 		return nil, err
 	}
-	empty := &comment{number: number}
+	current := &comment{number: number}
+	hasOwnAuthentic := false
 	for _, found := range all {
-		rest, hasMarker := strings.CutPrefix(normalize(found.Body), r.marker())
-		if !hasMarker {
-			continue
-		}
-		header, text, _ := strings.Cut(rest, " -->\n")
-		encoded, signature, _ := strings.Cut(header, " ")
-		stored, err := decodeRecord(encoded)
-		if err != nil || !hmac.Equal([]byte(signature), []byte(r.sign(number, found.ID, encoded, text))) {
-			if found.IsOwn {
-				empty.id, empty.unverified = found.ID, stored.Status
+		c := r.parseComment(number, found)
+		switch {
+		case c == nil:
+		case c.Status != "":
+			hasOwnAuthentic = hasOwnAuthentic || found.IsOwn
+			if !c.WrittenAt.Before(current.WrittenAt) {
+				current = c
 			}
-			continue
+		case found.IsOwn && !hasOwnAuthentic:
+			current = c
 		}
-		// Somebody who edits a comment and restores it may have shown the reviewer another text in between.
-		if wasRestored := found.EditedAt.After(stored.WrittenAt.Add(maxWriteDelay)); wasRestored && !stored.ShownAt.IsZero() {
-			stored.ShownAt = found.EditedAt
-		}
-		return &comment{record: stored, number: number, id: found.ID, plan: text[len(text)-stored.PlanBytes:]}, nil
 	}
-	return empty, nil
+	return current, nil
 }
 
-// write shows a status with its message above the plan.
-func (r *Runner) write(ctx context.Context, c *comment, s status, message string) (err error) {
+// parseComment returns nil if a comment lacks the marker of the job's directory. If its signature is wrong, the result
+// has a zero record.
+func (r *Runner) parseComment(number int64, found forge.Comment) *comment {
+	rest, hasMarker := strings.CutPrefix(normalize(found.Body), r.marker())
+	if !hasMarker {
+		return nil
+	}
+	header, text, _ := strings.Cut(rest, " -->\n")
+	encoded, signature, _ := strings.Cut(header, " ")
+	stored, err := decodeRecord(encoded)
+	if err != nil || !hmac.Equal([]byte(signature), []byte(r.sign(number, found.ID, encoded, text))) {
+		return &comment{number: number, id: found.ID, unverified: stored.Status}
+	}
+	// Somebody who edits a comment and restores it may have shown the reviewer another text in between.
+	wasRestored := found.EditedAt.After(stored.WrittenAt.Add(maxWriteDelay))
+	if wasRestored && !stored.ShownAt.IsZero() {
+		stored.ShownAt = found.EditedAt
+	}
+	title, _ := cutTitle(text)
+	return &comment{record: stored, number: number, id: found.ID, title: title, plan: text[len(text)-stored.PlanBytes:]}
+}
+
+// write stores a comment with a new status and message. If the token may not edit the existing comment, as on GitLab
+// after the token was replaced, write creates another one.
+func (r *Runner) write(ctx context.Context, c *comment, s status, message string) error {
 	c.Status = s
-	if c.id == 0 { // the signature covers the ID, so an edit has to follow
-		if c.id, err = r.Forge.CreateComment(ctx, c.number, r.render(c, message)); err != nil {
+	if c.id != 0 {
+		if err := r.Forge.EditComment(ctx, c.number, c.id, r.render(c, message)); !forge.IsForbidden(err) {
 			return err
 		}
+		c.id = 0
 	}
+	id, err := r.Forge.CreateComment(ctx, c.number, r.render(c, message))
+	if err != nil {
+		return err
+	}
+	c.id = id // The signature covers the ID, so an edit has to follow.
 	return r.Forge.EditComment(ctx, c.number, c.id, r.render(c, message))
 }
 
@@ -94,10 +135,20 @@ func (r *Runner) report(ctx context.Context, c *comment, s status, message strin
 	return err
 }
 
+// render returns the body of a comment: the signed record, the title, the status with its message, and the plan.
 func (r *Runner) render(c *comment, message string) string {
-	text := normalize(fmt.Sprintf("**%s** %s", headlines[c.Status], message))
+	title, plan := cutTitle(normalize(c.plan))
+	plan = normalize(plan)
+	c.title = cmp.Or(title, c.title, r.defaultTitle())
+	result := "**" + headlines[c.Status] + "**"
+	if !strings.HasPrefix(message, "\n") {
+		result += " "
+	}
+	text := normalize(c.title + "\n\n" + result + message)
+	if plan != "" && c.Status.isAfterMerge() {
+		text += "\n\n### The plan before the merge"
+	}
 	c.WrittenAt = r.Forge.ServerTime()
-	plan := normalize(c.plan)
 	const reserve = 500 // for the signature and the warning
 	if room := maxCommentBytes - len(r.marker()) - len(c.encode()) - len(text) - reserve; len(plan) > room {
 		plan = plan[:max(strings.LastIndex(plan[:max(room, 0)], "\n"), 0)]
@@ -107,6 +158,14 @@ func (r *Runner) render(c *comment, message string) string {
 	text = strings.TrimSpace(text + "\n\n" + plan)
 	encoded := c.encode()
 	return r.marker() + encoded + " " + r.sign(c.number, c.id, encoded, text) + " -->\n" + text
+}
+
+// defaultTitle returns the heading of a comment without a plan, which would name the cluster.
+func (r *Runner) defaultTitle() string {
+	if r.Directory == "." {
+		return "## requeen plan"
+	}
+	return "## requeen plan: `" + r.Directory + "`"
 }
 
 const truncationWarning = "> [!WARNING]\n> The end of this plan does not fit in a comment. Read it in the job's log.\n\n"

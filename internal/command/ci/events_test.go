@@ -234,13 +234,13 @@ func TestAnUnrelatedPullRequestAppliesNoDrift(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		earlier, p := w.propose("drain w1"), w.Open("prod/README.md", "staging/cluster.rq.hcl")
 		w.approveAndMerge(earlier)
+		w.succeeds(forge.PushEvent, earlier)
+		w.changes = []string{"drain w1"} // Somebody has activated the node manually.
 		w.succeeds(forge.PullRequestEvent, p)
 		w.wantComment(p, "drifted", "drain w1")
 		w.approveAndMerge(p)
 		w.succeeds(forge.PushEvent, p)
 		w.wantComment(p, "**Not applied.**", "drifted")
-		w.wantApplied()
-		w.succeeds(forge.PushEvent, earlier)
 		w.wantApplied("drain w1")
 	})
 }

@@ -139,6 +139,9 @@ func (r *Runner) runManually(ctx context.Context) error {
 	if given.deletions != reviewed.DeletionsDigest() {
 		reviewed.Deletions = nil
 	}
+	for _, merge := range waiting {
+		merge.comment.OmitsConfiguration = p.OmitsConfiguration
+	}
 	return r.applyManually(ctx, waiting, reviewed)
 }
 
@@ -160,6 +163,10 @@ func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge, revi
 		}
 	}
 	result := r.Cluster.Apply(ctx, reviewed)
+	log := foldedBlock("Log", result.Output)
+	if result.Failed {
+		log = failureLog(result.Output)
+	}
 	var unreported error
 	for _, merge := range waiting {
 		outcome, message := applied, "A manual run has applied commit "+r.Job.Commit+"."
@@ -171,7 +178,7 @@ func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge, revi
 				"so check the applications and their data."
 			r.logf("Pull request %d: %s", merge.comment.number, message)
 		}
-		unreported = cmp.Or(unreported, r.report(ctx, merge.comment, outcome, message+codeBlock(result.Output)))
+		unreported = cmp.Or(unreported, r.report(ctx, merge.comment, outcome, message+log))
 	}
 	return cmp.Or(unreported, result.Err())
 }

@@ -1,6 +1,7 @@
 package ci
 
 import (
+	"regexp"
 	"strings"
 	"unicode"
 
@@ -29,4 +30,33 @@ func codeBlock(text string) string {
 		text = strings.ToValidUTF8(start+"\n    […] The job's log has the whole text.\n    "+end, "")
 	}
 	return "\n\n" + text + "\n\n"
+}
+
+// foldedBlock returns a code block that stays collapsed until the reader clicks its summary.
+func foldedBlock(summary, text string) string {
+	return "\n\n<details>\n<summary>" + summary + "</summary>" + codeBlock(text) + "</details>\n\n"
+}
+
+var errorLine = regexp.MustCompile(`(?m)^Error: `)
+
+// failureLog returns the output of a failed command from its first error on, followed by the whole output folded. If no
+// text precedes the error, or no error is recognised, it returns the whole output unfolded.
+func failureLog(output string) string {
+	at := errorLine.FindStringIndex(output)
+	if at == nil || strings.TrimSpace(output[:at[0]]) == "" {
+		return codeBlock(output)
+	}
+	return strings.TrimSuffix(codeBlock(output[at[0]:]), "\n\n") + foldedBlock("Log", output)
+}
+
+// titlePattern matches the heading of a plan, with the hidden marker above it and the empty lines below it.
+var titlePattern = regexp.MustCompile(`(?m)^(<!-- requeen plan .* -->\n)?## .*\n*`)
+
+// cutTitle returns the heading of a plan, and the Markdown without that heading. title is "" if there is none.
+func cutTitle(markdown string) (title, rest string) {
+	at := titlePattern.FindStringIndex(markdown)
+	if at == nil {
+		return "", markdown
+	}
+	return strings.TrimSpace(markdown[at[0]:at[1]]), markdown[:at[0]] + markdown[at[1]:]
 }

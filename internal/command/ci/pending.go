@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 	"time"
@@ -11,54 +12,79 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// queueTime is how long a scheduled job assumes that the job of a merge is still waiting or running.
-const queueTime = time.Hour
+// maxQueueTime is how long a scheduled job assumes that the job of a merge is still waiting or running.
+const maxQueueTime = time.Hour
 
 func (r *Runner) checkOnSchedule(ctx context.Context) error {
 	result := r.Cluster.Check(ctx)
-	return cmp.Or(r.checkEarlierRequests(ctx, r.Forge.ServerTime().Add(-queueTime), 0), result.Err())
+	return cmp.Or(r.checkEarlierRequests(ctx, mergedAt(r.Forge.ServerTime().Add(-maxQueueTime))), result.Err())
 }
 
-// checkEarlierRequests fails if a request that was merged up to a time has no result, as when its job was cancelled.
-func (r *Runner) checkEarlierRequests(ctx context.Context, until time.Time, except int64) error {
+// checkEarlierRequests fails if a request that was merged before pull has no result, for example because its job was
+// cancelled.
+func (r *Runner) checkEarlierRequests(ctx context.Context, pull forge.PullRequest) error {
+	unfinished, err := r.findUnfinishedRequests(ctx, pull)
+	for _, message := range unfinished {
+		r.logf("\nError: %s", message)
+	}
+	return cmp.Or(err, Result{Failed: len(unfinished) > 0}.Err())
+}
+
+// findUnfinishedRequests returns a message for each request without a result that was merged before pull.
+//
+// To stay within the forge's rate limit, the search ends at the newest merge whose job found no such request. Only a
+// scheduled job searches on, because a manual run may since have started an older request and been killed.
+func (r *Runner) findUnfinishedRequests(ctx context.Context, pull forge.PullRequest) (messages []string, err error) {
 	if _, err := fs.Stat(r.Files, requestsDirectory); errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return nil, nil
 	}
-	merged, failure := r.recentMerges(ctx)
-	for _, pull := range merged {
-		if pull.Number == except || pull.MergedAt.After(until) {
-			continue
-		}
-		err := r.checkRequestOf(ctx, pull)
-		if err != nil && !errors.Is(err, ErrFailed) {
-			return err
-		}
-		failure = cmp.Or(failure, err)
+	earlier, err := r.mergesBefore(ctx, pull)
+	if err != nil {
+		return nil, err
 	}
-	return failure
+	var checkedUntil time.Time
+	for _, other := range earlier {
+		if other.MergedAt.Before(checkedUntil) {
+			break
+		}
+		c, err := r.findComment(ctx, other.Number)
+		if err != nil {
+			return messages, err
+		}
+		if c.EarlierRequestsConcluded && r.Job.Event != forge.ScheduleEvent {
+			checkedUntil = other.MergedAt
+		}
+		message, err := r.describeUnfinishedRequest(ctx, c)
+		if err != nil {
+			return messages, err
+		}
+		if message != "" {
+			messages = append(messages, message)
+		}
+	}
+	return messages, nil
 }
 
-func (r *Runner) checkRequestOf(ctx context.Context, pull forge.PullRequest) error {
-	c, err := r.findComment(ctx, pull.Number)
-	if err != nil || c.claimedStatus().isConcluded() {
-		return err
+// describeUnfinishedRequest returns an error message if the merged pull request of a comment has a request without a
+// result, and otherwise "".
+func (r *Runner) describeUnfinishedRequest(ctx context.Context, c *comment) (string, error) {
+	if c.claimedStatus().isConcluded() {
+		return "", nil
 	}
-	files, err := r.requestFiles(ctx, pull.Number)
+	files, err := r.requestFiles(ctx, c.number)
 	if err != nil {
-		return err
+		return "", err
 	}
 	request, err := r.readRequest(files)
 	if err == nil && len(request) == 0 {
-		return nil
+		return "", nil
 	}
 	if c.claimedStatus().hasStarted() {
-		r.logf("\nError: The request of pull request %d has started, and may have finished: %s\n"+
+		return fmt.Sprintf("The request of pull request %d has started, and may have finished: %s\n"+
 			"To repeat it could overwrite newer data. To finish what is left, run the workflow manually with %s.",
-			pull.Number, request, cmp.Or(request.continuation().String(), "an empty request"))
-		return ErrFailed
+			c.number, request, cmp.Or(request.continuation().String(), "an empty request")), nil
 	}
-	r.logf("\nError: Pull request %d was merged, but no job has finished its request: %s\n"+
+	return fmt.Sprintf("Pull request %d was merged, but no job has finished its request: %s\n"+
 		"To apply it, run the workflow manually with that request. To withdraw it, delete %q.",
-		pull.Number, request, path.Join(r.Directory, files[0]))
-	return ErrFailed
+		c.number, request, path.Join(r.Directory, files[0])), nil
 }

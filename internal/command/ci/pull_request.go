@@ -5,19 +5,20 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-func (r *Runner) planPullRequest(ctx context.Context, branch forge.Branch) error {
+func (r *Runner) planPullRequest(ctx context.Context) error {
 	pull, isCurrent, err := r.currentPullRequest(ctx)
 	if !isCurrent {
 		return err
 	}
-	if pull.Target != branch.Name {
-		r.logf("This pull request is only validated, since its target is not %s.", branch.Name)
+	if pull.Target != r.defaultBranch {
+		r.logf("This pull request is only validated, since its target is not %s.", r.defaultBranch)
 		return Validate(ctx, r.Cluster).Err()
 	}
 	files, err := r.requestFiles(ctx, pull.Number)
@@ -30,7 +31,7 @@ func (r *Runner) planPullRequest(ctx context.Context, branch forge.Branch) error
 	if !result.Failed {
 		request, p, result = r.planFiles(ctx, files, review.Effects{}, false)
 	}
-	if _, isCurrent, err := r.currentPullRequest(ctx); !isCurrent { // planning takes time
+	if pull, isCurrent, err = r.currentPullRequest(ctx); !isCurrent { // planning takes time
 		return err
 	}
 	c, err := r.findComment(ctx, pull.Number)
@@ -39,17 +40,15 @@ func (r *Runner) planPullRequest(ctx context.Context, branch forge.Branch) error
 	}
 	if p == nil {
 		c.plan = "" // the record stays, so that an approval outlasts a temporary failure
-		message := fmt.Sprintf("requeen could not plan commit %s.%s", r.Job.Commit, codeBlock(result.Output))
+		message := fmt.Sprintf("requeen could not plan commit %s.%s", r.Job.Commit, failureLog(result.Output))
 		return cmp.Or(r.write(ctx, c, planFailed, message), ErrFailed)
 	}
-	isDrift, err := r.isDrift(ctx, pull.Number, files, p)
+	isUnrelated, err := r.hasUnrelatedEffects(ctx, pull.Number, files, p)
 	if err != nil {
 		return err
 	}
-	if isDrift { // without effects in the record, an approval covers none
-		r.logf("\n%s", driftMessage)
-		c.record, c.plan = record{Commit: r.Job.Commit}, ""
-		return cmp.Or(r.write(ctx, c, planned, driftMessage+p.warning()+codeBlock(result.Output)), p.check())
+	if isUnrelated {
+		return cmp.Or(r.showUnrelatedEffects(ctx, c, p, result.Output), p.check())
 	}
 	renamed, err := r.changedRequests(ctx, pull.Number, isOnlyRenamed)
 	if err != nil {
@@ -58,7 +57,7 @@ func (r *Runner) planPullRequest(ctx context.Context, branch forge.Branch) error
 	if len(renamed) > 0 {
 		p.Markdown = renamedMessage + codeBlock(words.List(renamed)) + p.Markdown
 	}
-	return cmp.Or(r.showPlan(ctx, c, request, p), p.check())
+	return cmp.Or(r.showPlan(ctx, pull, c, request, p), p.check())
 }
 
 // currentPullRequest reports whether the job may still write the comment.
@@ -87,7 +86,7 @@ func (r *Runner) planFiles(ctx context.Context, files []string, reviewed review.
 	return request, p, result
 }
 
-func (r *Runner) showPlan(ctx context.Context, c *comment, request Request, p *Plan) error {
+func (r *Runner) showPlan(ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan) error {
 	previous := c.record
 	c.record, c.plan = record{Commit: r.Job.Commit, Request: request, Effects: p.Effects}, p.Markdown
 	if p.Lifetime > 0 {
@@ -110,7 +109,51 @@ func (r *Runner) showPlan(ctx context.Context, c *comment, request Request, p *P
 		}
 		c.ShownAt = r.Forge.ServerTime()
 	}
-	return r.write(ctx, c, planned, message)
+	warning, err := r.checkApprovals(ctx, pull, c)
+	return cmp.Or(r.write(ctx, c, planned, message+warning), err)
+}
+
+// checkApprovals returns a warning for the comment if the pull request has approvals of which none counts. If the forge
+// would then merge it automatically, nobody might read the warning, so checkApprovals also returns an error.
+func (r *Runner) checkApprovals(ctx context.Context, pull forge.PullRequest, c *comment) (warning string, err error) {
+	if r.MergeApproves || !needsApproval(c.Request, c.Effects) {
+		return "", nil
+	}
+	_, rejections, err := r.findApprover(ctx, pull, c)
+	if len(rejections) == 0 {
+		return "", err
+	}
+	remedy := "A reviewer must approve this commit now that its plan is shown."
+	if r.Job.Forge == forge.GitLab {
+		remedy += " A reviewer who has already approved must revoke that approval first."
+	}
+	if pull.HasAutoMerge {
+		remedy += " To prevent an automatic merge, this job fails. Rerun it after the approval."
+		err = ErrFailed
+	}
+	const summary = "No approval so far counts, so a merge would not be applied."
+	r.logf("\n%s\n%s\n%s", summary, strings.Join(rejections, "\n"), remedy)
+	return "\n\n> [!WARNING]\n> " + summary + " " + remedy + codeBlock(strings.Join(rejections, "\n")), err
+}
+
+// showUnrelatedEffects writes the comment of a pull request that has not caused the effects of its plan. The record
+// gets no effects, so an approval of this pull request covers none.
+func (r *Runner) showUnrelatedEffects(ctx context.Context, c *comment, p *Plan, output string) error {
+	earlier, err := r.findEarlierMergesInPlan(ctx, mergedAt(r.Forge.ServerTime()), p)
+	if err != nil {
+		return err
+	}
+	message := driftMessage
+	if len(earlier) > 0 {
+		message = describeUnappliedMerges(earlier) + "\nThis pull request changes neither the configuration nor a " +
+			"request. If those changes are still unapplied at its merge, its job applies them with their own " +
+			"approvals, or fails."
+	}
+	r.logf("\n%s", message)
+	c.record = record{Commit: r.Job.Commit}
+	c.title, _ = cutTitle(p.Markdown)
+	c.plan = ""
+	return r.write(ctx, c, planned, message+p.warning()+foldedBlock("The plan", output))
 }
 
 // needsApproval reports whether a plan does more than a scheduled backup does.

@@ -28,12 +28,18 @@ const (
 )
 
 // hasStarted reports whether the swarm may have been changed.
-func (s status) hasStarted() bool { return s == applying || s.isConcluded() && s != refused }
+func (s status) hasStarted() bool { return s.isAfterMerge() && s != refused }
 
 // isConcluded reports whether a job has reported the result of the merge.
 func (s status) isConcluded() bool {
 	return s == applied || s == refused || s == applyFailed || s == notRepeated
 }
+
+// isAfterMerge reports whether a job has started to apply the merge, or has refused to.
+func (s status) isAfterMerge() bool { return s == applying || s.isConcluded() }
+
+// hasSucceeded reports whether the last apply has ended without an error.
+func (s status) hasSucceeded() bool { return s == applied || s == notRepeated }
 
 // record is the hidden part of a comment. Later releases have to read it.
 type record struct {
@@ -50,6 +56,20 @@ type record struct {
 	WrittenAt time.Time `json:"written_at"`
 	// PlanBytes is the length of the plan at the end of the comment.
 	PlanBytes int `json:"plan_bytes"`
+	// OmitsConfiguration is Plan.OmitsConfiguration of the plan that a job has started to apply.
+	OmitsConfiguration bool `json:"omits_configuration,omitempty"`
+	// FoundOnlyDrift is set if the merge's job found effects that belong neither to this merge nor to an earlier one.
+	FoundOnlyDrift bool `json:"found_only_drift,omitempty"`
+	// EarlierRequestsConcluded is set if the merge's job found no earlier request without a result.
+	EarlierRequestsConcluded bool `json:"earlier_requests_concluded,omitempty"`
+}
+
+func (r record) hasEffects() bool { return !r.Effects.IsEmpty() || r.EffectsDigest != "" }
+
+// listsAllChangesOf reports whether the effects name every change that a commit needs. A goal that the plan could not
+// reach may need further changes.
+func (r record) listsAllChangesOf(commit string) bool {
+	return r.Commit == commit && r.EffectsDigest == "" && len(r.Effects.Unmet) == 0
 }
 
 const (

@@ -13,6 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/world/forge/apitest"
 )
 
+const planTitle = "<!-- requeen plan prod -->\n## requeen plan: `prod`"
+
 // fakeCluster plans the changes that a test declares, and a restore for any request.
 type fakeCluster struct {
 	now     *time.Time
@@ -20,6 +22,10 @@ type fakeCluster struct {
 	stops   []string
 	latest  string // the newest backup
 	onApply func()
+	// restoresOnly makes the plan of a request omit the changes.
+	restoresOnly bool
+	// areDeclared lets a later plan omit a change that has been made.
+	areDeclared bool
 
 	validation, format, outcome, check Result
 
@@ -39,19 +45,25 @@ func (c *fakeCluster) Plan(_ context.Context, request Request, reviewed review.E
 		if reviewed.Backup != "" {
 			p.Effects.Backup, p.Effects.BackupsAsOf = reviewed.Backup, reviewed.BackupsAsOf
 		}
+		if p.OmitsConfiguration = c.restoresOnly; c.restoresOnly {
+			changes = nil
+		}
 		changes = append([]string{"restore " + p.Effects.Backup}, changes...)
 	}
 	for _, text := range changes {
-		p.Effects.Changes = append(p.Effects.Changes, review.Change{ID: text, Text: text})
+		p.Effects.Changes = append(p.Effects.Changes, review.Change{ID: text, Text: text, IsDeclared: c.areDeclared})
 	}
 	p.Effects.Interruptions = c.stops
 	c.planned = strings.Join(changes, "\n")
-	p.Markdown = "## Plan\n" + c.planned + "\n"
+	p.Markdown = planTitle + "\n\n**Plan:** " + c.planned + "\n"
 	return p, Result{Output: c.planned}
 }
 
 func (c *fakeCluster) Apply(context.Context, review.Effects) Result {
-	c.applied, c.changes = append(c.applied, c.planned), nil
+	c.applied = append(c.applied, c.planned)
+	if !c.restoresOnly {
+		c.changes = nil
+	}
 	if c.onApply != nil {
 		c.onApply()
 	}

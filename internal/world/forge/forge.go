@@ -17,6 +17,9 @@ type Client interface {
 	PullRequest(ctx context.Context, number int64) (PullRequest, error)
 	// RecentlyMerged returns the merged pull requests among the most recently updated closed ones.
 	RecentlyMerged(ctx context.Context) ([]PullRequest, error)
+	// FindRebasedMerge returns the number of the pull request that the forge has rebased and fast-forwarded to commit
+	// without reporting that commit as its MergeCommit, or 0 if there is none. Only GitLab merges in this way.
+	FindRebasedMerge(ctx context.Context, commit string) (int64, error)
 	// ChangedFiles returns the files that a pull request adds, edits, renames or deletes.
 	ChangedFiles(ctx context.Context, number int64) ([]ChangedFile, error)
 	// Approvals returns a pull request's approvals by users with write access, except withdrawn ones.
@@ -48,7 +51,11 @@ type PullRequest struct {
 	// Target is the name of the target branch.
 	Target string
 	IsOpen bool
-	// MergeCommit is the newest commit of the target branch right after the merge.
+	// HasAutoMerge reports whether the forge will merge the pull request as soon as its checks pass. Gitea's API does
+	// not reveal this.
+	HasAutoMerge bool
+	// MergeCommit is the newest commit of the target branch right after the merge. See Client.FindRebasedMerge for an
+	// exception.
 	MergeCommit string
 	// MergedAt is zero unless the pull request is merged.
 	MergedAt time.Time

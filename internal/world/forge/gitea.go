@@ -84,6 +84,8 @@ func (c *giteaClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error)
 	return lists.Map(pulls, pullRequestFromGitea), err
 }
 
+func (*giteaClient) FindRebasedMerge(context.Context, string) (int64, error) { return 0, nil }
+
 func (c *giteaClient) ChangedFiles(ctx context.Context, number int64) (changed []ChangedFile, err error) {
 	files, err := fetchGiteaPages(func(file *gitea.ChangedFile) string { return file.Filename },
 		func(page gitea.ListOptions) ([]*gitea.ChangedFile, *gitea.Response, error) {

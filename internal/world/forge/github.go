@@ -3,6 +3,7 @@ package forge
 import (
 	"context"
 	"maps"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -11,6 +12,9 @@ import (
 
 	"github.com/requeen/requeen/internal/base/lists"
 )
+
+// gitHubAPIVersion replaces the library's default version, because version 2026-03-10 omits merge_commit_sha.
+const gitHubAPIVersion = "2022-11-28"
 
 type gitHubClient struct {
 	*transport
@@ -22,6 +26,7 @@ type gitHubClient struct {
 
 func newGitHub(job Job, address *url.URL, token string, t *transport) Client {
 	owner, name, _ := strings.Cut(job.Repository, "/")
+	t.header = http.Header{"X-Github-Api-Version": {gitHubAPIVersion}}
 	return &gitHubClient{transport: t, owner: owner, repo: name, newAPIClient: func() *github.Client {
 		api := github.NewClient(t.httpClient()).WithAuthToken(token)
 		api.BaseURL, api.UploadURL = address, address
@@ -50,6 +55,7 @@ func pullRequestFromGitHub(p *github.PullRequest) PullRequest {
 		Number: int64(p.GetNumber()), Author: p.GetUser().GetLogin(),
 		Head: p.GetHead().GetSHA(), Target: p.GetBase().GetRef(),
 		IsOpen: p.GetState() == "open", MergeCommit: p.GetMergeCommitSHA(), MergedAt: p.GetMergedAt().Time,
+		HasAutoMerge: p.GetAutoMerge() != nil,
 	}
 }
 
@@ -64,6 +70,8 @@ func (c *gitHubClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error
 	})
 	return lists.Filter(lists.Map(pulls, pullRequestFromGitHub), PullRequest.isMerged), err
 }
+
+func (*gitHubClient) FindRebasedMerge(context.Context, string) (int64, error) { return 0, nil }
 
 func (c *gitHubClient) ChangedFiles(ctx context.Context, number int64) (changed []ChangedFile, err error) {
 	files, err := fetchGitHubPages(func(page github.ListOptions) ([]*github.CommitFile, *github.Response, error) {

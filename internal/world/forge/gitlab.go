@@ -3,6 +3,7 @@ package forge
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	gitlab "gitlab.com/gitlab-org/api/client-go"
@@ -43,7 +44,7 @@ func (c *gitLabClient) DefaultBranch(ctx context.Context) (Branch, error) {
 func pullRequestFromGitLab(m *gitlab.BasicMergeRequest) PullRequest {
 	return PullRequest{
 		Number: m.IID, Author: valueOrZero(m.Author).Username, Head: m.SHA, Target: m.TargetBranch,
-		IsOpen: m.State == "opened", MergedAt: valueOrZero(m.MergedAt),
+		IsOpen: m.State == "opened", MergedAt: valueOrZero(m.MergedAt), HasAutoMerge: m.MergeWhenPipelineSucceeds,
 		MergeCommit: cmp.Or(m.MergeCommitSHA, m.SquashCommitSHA, m.SHA), // A fast-forward has no merge commit.
 	}
 }
@@ -62,6 +63,37 @@ func (c *gitLabClient) RecentlyMerged(ctx context.Context) ([]PullRequest, error
 		ListOptions: gitlab.ListOptions{PerPage: pageSize},
 	}, gitlab.WithContext(ctx))
 	return lists.Filter(lists.Map(requests, pullRequestFromGitLab), PullRequest.isMerged), err
+}
+
+// FindRebasedMerge recognises the results of an automatic rebase and of a fast-forward merge train. No field of a merge
+// request names their commit, but GitLab lists the merge request among those of that commit.
+func (c *gitLabClient) FindRebasedMerge(ctx context.Context, commit string) (int64, error) {
+	related, _, err := c.api.Commits.ListMergeRequestsByCommit(c.project, commit, gitlab.WithContext(ctx))
+	if err != nil && !isNotFound(err) { // A force push may have removed the commit.
+		return 0, err
+	}
+	for _, request := range related {
+		if request.State != "merged" || cmp.Or(request.MergeCommitSHA, request.SquashCommitSHA) != "" {
+			continue
+		}
+		// GitLab also lists each merge request whose source branch contains the commit.
+		isInSource, err := c.isInSourceBranch(ctx, request.IID, commit)
+		if err != nil {
+			return 0, err
+		}
+		if !isInSource {
+			return request.IID, nil
+		}
+	}
+	return 0, nil
+}
+
+func (c *gitLabClient) isInSourceBranch(ctx context.Context, number int64, commit string) (bool, error) {
+	commits, err := fetchGitLabPages(func(page gitlab.ListOptions) ([]*gitlab.Commit, *gitlab.Response, error) {
+		options := &gitlab.GetMergeRequestCommitsOptions{ListOptions: page}
+		return c.api.MergeRequests.GetMergeRequestCommits(c.project, number, options, gitlab.WithContext(ctx))
+	})
+	return slices.ContainsFunc(commits, func(own *gitlab.Commit) bool { return own.ID == commit }), err
 }
 
 func (c *gitLabClient) ChangedFiles(ctx context.Context, number int64) (changed []ChangedFile, err error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -23,9 +24,10 @@ const (
 // Event is the kind of trigger that started a CI job.
 type Event string
 
-// The supported events. A merge arrives as a push.
+// The supported events. A merge arrives as a push. GitLab's merge train counts as a merge queue.
 const (
 	PullRequestEvent Event = "pull request"
+	MergeQueueEvent  Event = "merge queue"
 	PushEvent        Event = "push"
 	ScheduleEvent    Event = "schedule"
 	ManualEvent      Event = "manual run"
@@ -44,7 +46,9 @@ type Job struct {
 	Branch    string
 	// Commit is the commit that the job runs for. For a pull request, it is the head of the source branch.
 	Commit string
-	// Number is the number of the pull request, or 0 for other events.
+	// PushedCommits lists the commits that a push has added to the branch. It is set only on GitHub.
+	PushedCommits []string
+	// Number is the number of the pull request that is planned or queued, or 0 for other events.
 	Number int64
 	// IsFork reports whether the pull request comes from another repository.
 	IsFork bool
@@ -107,6 +111,9 @@ func (e *environment) gitLabJob() Job {
 	if job.Event != PullRequestEvent {
 		return job
 	}
+	if e.getenv("CI_MERGE_REQUEST_EVENT_TYPE") == "merge_train" {
+		job.Event = MergeQueueEvent
+	}
 	number, err := strconv.ParseInt(e.requiredVariable("CI_MERGE_REQUEST_IID"), 10, 64)
 	e.recordError(err)
 	job.Number = number
@@ -124,30 +131,64 @@ func (e *environment) actionsJob(kind Kind, urlVariable string) Job {
 		Branch: strings.TrimPrefix(e.requiredVariable("GITHUB_REF"), "refs/heads/"),
 		Event: e.parseEvent("GITHUB_EVENT_NAME", map[string]Event{
 			"pull_request": PullRequestEvent, "push": PushEvent, "schedule": ScheduleEvent,
-			"workflow_dispatch": ManualEvent,
+			"workflow_dispatch": ManualEvent, "merge_group": MergeQueueEvent,
 		}),
 	}
-	if job.Event != PullRequestEvent {
-		return job
-	}
-	var payload struct {
-		PullRequest struct {
-			Number int64
-			Head   struct {
-				SHA  string
-				Repo struct {
-					FullName string `json:"full_name"`
-				}
+	switch job.Event {
+	case PullRequestEvent:
+		pull := e.actionsPayload().PullRequest
+		if pull.Number == 0 {
+			e.recordError(errors.New("the file of GITHUB_EVENT_PATH describes no pull request"))
+		}
+		job.Number, job.Commit = pull.Number, pull.Head.SHA
+		job.IsDependabot = e.getenv("GITHUB_ACTOR") == "dependabot[bot]"
+		job.IsFork = !strings.EqualFold(pull.Head.Repo.FullName, job.Repository)
+	case MergeQueueEvent:
+		job.Number = e.queuedPullRequest(job.Branch)
+	case PushEvent:
+		if kind == GitHub { // Only its merge queue merges several pull requests with one push.
+			for _, commit := range e.actionsPayload().Commits {
+				job.PushedCommits = append(job.PushedCommits, commit.ID)
 			}
-		} `json:"pull_request"`
+		}
 	}
+	return job
+}
+
+// actionsPayload holds the fields that requeen reads from the webhook payload of a job's event.
+type actionsPayload struct {
+	Commits     []struct{ ID string }
+	PullRequest struct {
+		Number int64
+		Head   struct {
+			SHA  string
+			Repo struct {
+				FullName string `json:"full_name"`
+			}
+		}
+	} `json:"pull_request"`
+}
+
+func (e *environment) actionsPayload() (payload actionsPayload) {
 	data, err := os.ReadFile(e.requiredVariable("GITHUB_EVENT_PATH"))
 	e.recordError(err)
-	if json.Unmarshal(data, &payload) != nil || payload.PullRequest.Number == 0 {
-		e.recordError(errors.New("the file in GITHUB_EVENT_PATH does not describe a pull request"))
+	if err := json.Unmarshal(data, &payload); err != nil {
+		e.recordError(fmt.Errorf("the file of GITHUB_EVENT_PATH is not valid: %w", err))
 	}
-	job.Number, job.Commit = payload.PullRequest.Number, payload.PullRequest.Head.SHA
-	job.IsDependabot = e.getenv("GITHUB_ACTOR") == "dependabot[bot]"
-	job.IsFork = !strings.EqualFold(payload.PullRequest.Head.Repo.FullName, job.Repository)
-	return job
+	return payload
+}
+
+// queueBranch matches the temporary branch that GitHub's merge queue creates for each pull request. The payload of the
+// event does not name the pull request.
+var queueBranch = regexp.MustCompile(`^gh-readonly-queue/.+/pr-(\d+)-[0-9a-f]+$`)
+
+func (e *environment) queuedPullRequest(branch string) int64 {
+	match := queueBranch.FindStringSubmatch(branch)
+	if match == nil {
+		e.recordError(fmt.Errorf("the merge queue's branch %q names no pull request", branch))
+		return 0
+	}
+	number, err := strconv.ParseInt(match[1], 10, 64)
+	e.recordError(err)
+	return number
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -37,6 +38,12 @@ func (e *Error) IsTemporary() bool {
 	return e.IsRateLimited || e.Status == 0 || e.Status >= http.StatusInternalServerError
 }
 
+// IsForbidden reports whether the forge has refused a request because the token lacks the permission.
+func IsForbidden(err error) bool {
+	var failure *Error
+	return errors.As(err, &failure) && failure.Status == http.StatusForbidden && !failure.IsRateLimited
+}
+
 func isNotFound(err error) bool {
 	var failure *Error
 	return errors.As(err, &failure) && failure.Status == http.StatusNotFound
@@ -51,6 +58,8 @@ type transport struct {
 	log         io.Writer
 	timeAfter   func(time.Duration) <-chan time.Time
 	serverTime  time.Time
+	// header holds the fields that replace those of the client library in every request.
+	header http.Header
 }
 
 func newTransport(log io.Writer) *transport {
@@ -80,7 +89,9 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 		}
 	}
 	for attempt := 1; ; attempt++ {
-		response, delay, failure := t.sendOnce(cloneWithBody(ctx, request, string(body)))
+		clone := cloneWithBody(ctx, request, string(body))
+		maps.Copy(clone.Header, t.header)
+		response, delay, failure := t.sendOnce(clone)
 		if failure == nil {
 			return response, nil
 		}

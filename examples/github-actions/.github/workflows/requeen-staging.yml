@@ -2,6 +2,7 @@
 name: requeen-staging
 on:
   pull_request: { branches: ["main"] }
+  merge_group:
   push: { branches: ["main"] }
   schedule: [{ cron: "43 5 * * *" }]
   workflow_dispatch:
@@ -16,7 +17,7 @@ jobs:
     timeout-minutes: 1440
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-        with: { persist-credentials: false }
+        with: { persist-credentials: false, ref: "${{ github.event_name == 'pull_request' && github.ref || '' }}" }
       - name: Install requeen
         run: |
           read -r sum url <requeen.pin

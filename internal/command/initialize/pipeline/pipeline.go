@@ -117,7 +117,12 @@ func (s *Setup) writeWorkflow() error {
 		return s.write(path, s.workflow.render())
 	case !strings.Contains(existing, " "+s.workflow.Command()):
 		s.addStep("%s exists, and does not run requeen ci. Delete it, then: %s", path, s.command())
-	case s.options.Forge != GitLab: // GitLab passes all variables to every job
+	case s.options.Forge == GitLab: // GitLab passes all variables to every job, so no secret can be missing.
+		if !strings.Contains(existing, "auto_cancel") {
+			s.addStep("GitLab may cancel a merge job that waits for the runner. Add this line to %s:\n"+
+				"workflow: { auto_cancel: { on_new_commit: none } }", path)
+		}
+	default:
 		for _, secret := range s.workflow.Secrets {
 			if !strings.Contains(existing, secret.Name+":") {
 				s.addStep("create the secret %[1]s, and add it to env in %[2]s: %[1]s: ${{ secrets.%[1]s }}", secret.Name, path)

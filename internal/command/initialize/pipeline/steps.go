@@ -72,7 +72,8 @@ func (s *Setup) addForgeSteps() {
 		forks += "Keep the repository private, with workflows from forks turned off."
 	case GitLab:
 		secrets = "create these CI/CD variables, not protected, since merge requests need them.\n" +
-			"Give only REQUEEN_SSH_KEY and REQUEEN_IDENTITY the type File, and mask the rest:"
+			"Give REQUEEN_SSH_KEY and REQUEEN_IDENTITY the type File and the visibility Visible.\n" +
+			"Mask the others, except values of fewer than 8 characters, which GitLab can't mask:"
 		forks = "Never run a fork's pipeline in this project: it would get the variables and the runner."
 		s.addStep("create a daily pipeline schedule for %s, which checks for drift", s.workflow.Branch)
 		s.addStep("in the settings for CI/CD variables, allow pipeline variables for Maintainers: manual runs need them")
@@ -80,7 +81,8 @@ func (s *Setup) addForgeSteps() {
 		s.addStep("give your existing jobs rules that keep them out of merge request, schedule and web pipelines")
 	default:
 		forks += "Keep the repository private, and never approve a fork's run unless you trust its author with the hosts."
-		cancellation = "\nA push to " + s.workflow.Branch + " cancels the job of the previous merge. Wait for that job before you merge again."
+		cancellation = "\nA push to " + s.workflow.Branch + " cancels the job of the previous merge. " +
+			"Wait for that job before you merge again."
 	}
 	for _, secret := range s.workflow.Secrets {
 		secrets += fmt.Sprintf("\n  %-22s %s", secret.Name, secret.Content)

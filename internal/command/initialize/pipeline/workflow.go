@@ -35,6 +35,10 @@ const (
 		"    runs-on: ${{ " + isNoFork + " && 'swarm' || '%s' }}"
 	runnerWithoutForks = "    if: " + isNoFork + " # not for forks\n    runs-on: swarm"
 
+	// currentMergeRef makes the rerun of a pull request's job check out GitHub's current test merge. By default, a rerun
+	// gets the merge commit of the first run, whose plan would undo later merges. Other events keep their own commit.
+	currentMergeRef = "${{ github.event_name == 'pull_request' && github.ref || '' }}"
+
 	manualRule = `    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "web"
       when: manual # start only the job of the swarm that the request is for
 `
@@ -75,10 +79,13 @@ func (w workflow) path() string {
 func (w workflow) render() string {
 	template := actionsTemplate
 	checkout := "actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2" // older runners lack the Node.js of v5
-	var permissions, runner, manual, secrets string
+	checkoutInputs := "{ persist-credentials: false }"
+	var mergeQueue, permissions, runner, manual, secrets string
 	switch w.Forge {
 	case GitHub:
 		checkout = "actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0"
+		checkoutInputs = `{ persist-credentials: false, ref: "` + currentMergeRef + `" }`
+		mergeQueue = "  merge_group:\n"
 		permissions = "permissions: { contents: read, pull-requests: write, statuses: write }\n"
 		runner = fmt.Sprintf(runnerByOrigin, "ubuntu-latest") + "\n    timeout-minutes: 1440"
 	case Gitea:
@@ -96,6 +103,7 @@ func (w workflow) render() string {
 	}
 	return strings.NewReplacer(
 		"@NAME@", w.Name(), "@COMMAND@", w.Command(), "@BRANCH@", strconv.Quote(w.Branch), "@CHECKOUT@", checkout,
+		"@CHECKOUT_INPUTS@", checkoutInputs, "@MERGE_QUEUE@\n", mergeQueue,
 		"@RUNNER@", runner, "@PERMISSIONS@\n", permissions, "@MANUAL@\n", manual, "@SECRETS@\n", secrets,
 	).Replace(template)
 }

@@ -32,9 +32,10 @@ func (s *Server) routeShared(route func(method, path string, handle func(call) a
 	route("GET", "", func(call) any { return object{"default_branch": "main"} })
 	route("GET", "/pulls", func(c call) any {
 		wantsClosed := c.r.FormValue("state") == "closed"
-		return lists.Map(lists.Filter(s.pulls, func(p *Pull) bool { return p.isMerged() == wantsClosed }), s.pullObject)
+		pulls := lists.Filter(s.pulls, func(p *Pull) bool { return p.isMerged() == wantsClosed })
+		return lists.Map(pulls, func(p *Pull) object { return s.versionedPullObject(c, p) })
 	})
-	route("GET", "/pulls/{number}", func(c call) any { return s.pullObject(c.pull) })
+	route("GET", "/pulls/{number}", func(c call) any { return s.versionedPullObject(c, c.pull) })
 	route("GET", "/pulls/{number}/files", func(c call) any {
 		added := lists.Map(c.pull.Added, func(name string) object { return object{"filename": name, "status": "added", "changes": 1} })
 		renamed := lists.Map(c.pull.Renamed, func(name string) object {
@@ -64,6 +65,17 @@ func (s *Server) pullObject(p *Pull) object {
 	}
 	if s.Kind == forge.Gitea { // GitHub's lists lack this field
 		pull["merged"] = p.isMerged()
+	} else if p.HasAutoMerge {
+		pull["auto_merge"] = object{"merge_method": "merge"}
+	}
+	return pull
+}
+
+// versionedPullObject omits the merge commit if the request asks for a version of GitHub's API that no longer has it.
+func (s *Server) versionedPullObject(c call, p *Pull) object {
+	pull := s.pullObject(p)
+	if c.r.Header.Get("X-Github-Api-Version") >= "2026-03-10" {
+		delete(pull, "merge_commit_sha")
 	}
 	return pull
 }

@@ -3,19 +3,24 @@ package apitest
 import (
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
+var gitLabSources = map[forge.Event]string{
+	forge.PullRequestEvent: "merge_request_event", forge.MergeQueueEvent: "merge_request_event", forge.PushEvent: "push",
+	forge.ScheduleEvent: "schedule", forge.ManualEvent: "web",
+}
+
 func (s *Server) gitLabEnvironment(e forge.Event, p *Pull, workspace string) map[string]string {
 	env := map[string]string{
 		"GITLAB_CI": "true", "CI_API_V4_URL": s.URL + "/api/v4", "CI_PROJECT_ID": "7", "CI_PROJECT_DIR": workspace,
 		"CI_COMMIT_SHA": p.MergeCommit, "CI_COMMIT_BRANCH": "main",
-		"CI_PIPELINE_SOURCE": strings.NewReplacer("pull request", "merge_request_event", "manual run", "web").Replace(string(e)),
+		"CI_PIPELINE_SOURCE": gitLabSources[e],
 	}
-	if e == forge.PullRequestEvent {
+	if e == forge.PullRequestEvent || e == forge.MergeQueueEvent {
+		env["CI_MERGE_REQUEST_EVENT_TYPE"] = choose(e == forge.MergeQueueEvent, "merge_train", "detached")
 		env["CI_COMMIT_SHA"], env["CI_COMMIT_BRANCH"], env["CI_MERGE_REQUEST_IID"] = p.Head, "", strconv.Itoa(p.Number)
 		env["CI_MERGE_REQUEST_PROJECT_ID"], env["CI_MERGE_REQUEST_SOURCE_PROJECT_ID"] = "7", choose(p.IsFork, "8", "7")
 	}
@@ -29,6 +34,13 @@ func (s *Server) routeGitLab() {
 	route("GET", "/repository/branches/main", func(call) any { return object{"commit": object{"id": s.Main}} })
 	route("GET", "/repository/commits/{commit}/comments", s.listNotes("note"))
 	route("POST", "/repository/commits/{commit}/discussions", s.addNote)
+	route("GET", "/repository/commits/{commit}/merge_requests", func(c call) any {
+		commit := c.r.PathValue("commit")
+		isRelated := func(p *Pull) bool {
+			return p.MergeCommit == commit || slices.ContainsFunc(p.pushes, func(e event) bool { return e.commit == commit })
+		}
+		return lists.Map(lists.Filter(s.pulls, isRelated), mergeRequest)
+	})
 	route("GET", "/members/all/{id}", func(c call) any {
 		id, _ := strconv.Atoi(c.r.PathValue("id"))
 		if User(id) == Outsider {
@@ -56,6 +68,9 @@ func (s *Server) routeGitLab() {
 		}
 		return s.page(c, versions)
 	})
+	route("GET", "/commits", func(c call) any {
+		return s.page(c, lists.Map(c.pull.pushes, func(push event) object { return object{"id": push.commit} }))
+	})
 	route("GET", "/approvals", gitLabApprovals)
 	route("GET", "/notes", s.gitLabNotes)
 	route("POST", "/notes", s.createComment)
@@ -67,20 +82,25 @@ func gitLabUser(u User) object { return object{"id": u, "username": u.String()} 
 func mergeRequest(p *Pull) object {
 	return object{
 		"iid": p.Number, "author": gitLabUser(Author), "state": choose(p.isMerged(), "merged", "opened"), "sha": p.Head,
-		"target_branch": "main", "merged_at": p.mergedAt, "merge_commit_sha": p.MergeCommit,
+		"target_branch": "main", "merged_at": p.mergedAt, "merge_commit_sha": choose(p.isRebased, "", p.MergeCommit),
+		"merge_when_pipeline_succeeds": p.HasAutoMerge,
 	}
 }
 
-func gitLabApprovals(c call) any {
-	var users []User
-	for _, review := range c.pull.reviews {
+// approvers returns the users whose approval is in place. As on GitLab's Free tier, a push does not remove any.
+func (p *Pull) approvers() (users []User) {
+	for _, review := range p.reviews {
 		if review.verdict == Approved {
 			users = lists.AppendNew(users, review.user)
 		} else if review.verdict != Commented {
 			users = slices.DeleteFunc(users, func(u User) bool { return u == review.user })
 		}
 	}
-	return object{"approved_by": lists.Map(users, func(u User) object { return object{"user": gitLabUser(u)} })}
+	return users
+}
+
+func gitLabApprovals(c call) any {
+	return object{"approved_by": lists.Map(c.pull.approvers(), func(u User) object { return object{"user": gitLabUser(u)} })}
 }
 
 // gitLabNotes dates each comment as if somebody had just reacted to it.

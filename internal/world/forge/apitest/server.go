@@ -8,12 +8,14 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
@@ -33,10 +35,12 @@ const (
 	Writer
 	Reader
 	Outsider
+	// FormerBot owned a token that has been replaced. On GitLab, each project access token has its own account.
+	FormerBot
 )
 
 func (u User) String() string {
-	return [...]string{"", "bot", "author", "writer", "reader", "outsider"}[u]
+	return [...]string{"", "bot", "author", "writer", "reader", "outsider", "former-bot"}[u]
 }
 func (u User) canWrite() bool { return u == Author || u == Writer }
 
@@ -73,10 +77,15 @@ type Pull struct {
 	Head, MergeCommit string
 	Added, Renamed    []string
 	IsFork            bool
+	HasAutoMerge      bool
 	Comments          []*Comment
 
 	mergedAt        *time.Time
 	pushes, reviews []event
+	// isRebased is set if MergeCommit is the result of a rebase and a fast-forward.
+	isRebased bool
+	// pushedWith lists the merge commits of the pull requests that a merge queue has merged in the same push.
+	pushedWith []string
 }
 
 // Server is a forge. A test may change its fields while no request is running.
@@ -155,8 +164,11 @@ func (s *Server) Rebase(p *Pull) {
 	}
 }
 
-// Review reviews the newest commit.
+// Review reviews the newest commit. GitLab ignores an approval by a user whose earlier approval is still in place.
 func (s *Server) Review(p *Pull, user User, verdict Verdict) {
+	if s.Kind == forge.GitLab && verdict == Approved && slices.Contains(p.approvers(), user) {
+		return
+	}
 	p.reviews = append(p.reviews, event{commit: p.Head, at: s.tick(), user: user, verdict: verdict})
 }
 
@@ -164,6 +176,25 @@ func (s *Server) Review(p *Pull, user User, verdict Verdict) {
 func (s *Server) Merge(p *Pull) {
 	s.PushToMain()
 	p.MergeCommit, p.mergedAt = s.Main, new(s.tick())
+}
+
+// MergeByRebase rebases a pull request onto main, and fast-forwards main. The source branch does not change.
+func (s *Server) MergeByRebase(p *Pull) {
+	s.Merge(p)
+	p.isRebased = true
+}
+
+// MergeGroup merges pull requests as a merge queue does. GitHub merges them at the same time and with one push, so only
+// the last one gets a job. The other forges merge them one by one.
+func (s *Server) MergeGroup(pulls ...*Pull) {
+	var commits []string
+	for _, p := range pulls {
+		s.Merge(p)
+		if s.Kind == forge.GitHub {
+			p.mergedAt, p.pushedWith = pulls[0].mergedAt, slices.Clone(commits)
+			commits = append(commits, p.MergeCommit)
+		}
+	}
 }
 
 // AddComment adds a comment.
@@ -187,20 +218,34 @@ func (s *Server) Environment(e forge.Event, p *Pull, workspace string) map[strin
 	env := map[string]string{
 		"GITHUB_ACTIONS": "true", "GITHUB_SERVER_URL": s.URL, "GITHUB_API_URL": s.URL + "/api/v3", "GITHUB_REPOSITORY": "team/swarm",
 		"GITHUB_WORKSPACE": workspace, "GITHUB_SHA": p.MergeCommit, "GITHUB_REF": "refs/heads/main",
-		"GITHUB_EVENT_NAME": strings.NewReplacer("pull request", "pull_request", "manual run", "workflow_dispatch").Replace(string(e)),
+		"GITHUB_EVENT_NAME": actionsEvents[e],
 	}
 	if s.Kind == forge.Gitea {
 		env["GITEA_ACTIONS"], env["GITHUB_API_URL"] = "true", s.URL+"/api/v1"
 	}
-	if e == forge.PullRequestEvent {
+	payload := object{}
+	switch e {
+	case forge.PullRequestEvent:
 		env["GITHUB_SHA"], env["GITHUB_REF"] = s.newCommit(), fmt.Sprintf("refs/pull/%d/merge", p.Number)
-		env["GITHUB_EVENT_PATH"] = filepath.Join(s.t.TempDir(), "event.json")
-		payload, _ := json.Marshal(object{"pull_request": s.pullObject(p)})
-		if err := os.WriteFile(env["GITHUB_EVENT_PATH"], payload, 0o600); err != nil {
-			s.t.Fatal(err)
-		}
+		payload["pull_request"] = s.pullObject(p)
+	case forge.MergeQueueEvent:
+		env["GITHUB_SHA"] = s.newCommit()
+		env["GITHUB_REF"] = fmt.Sprintf("refs/heads/gh-readonly-queue/main/pr-%d-%s", p.Number, s.Main)
+	case forge.PushEvent:
+		commits := append(slices.Clone(p.pushedWith), p.MergeCommit)
+		payload["commits"] = lists.Map(commits, func(commit string) object { return object{"id": commit} })
+	}
+	env["GITHUB_EVENT_PATH"] = filepath.Join(s.t.TempDir(), "event.json")
+	data, _ := json.Marshal(payload)
+	if err := os.WriteFile(env["GITHUB_EVENT_PATH"], data, 0o600); err != nil {
+		s.t.Fatal(err)
 	}
 	return env
+}
+
+var actionsEvents = map[forge.Event]string{
+	forge.PullRequestEvent: "pull_request", forge.MergeQueueEvent: "merge_group", forge.PushEvent: "push",
+	forge.ScheduleEvent: "schedule", forge.ManualEvent: "workflow_dispatch",
 }
 
 type object = map[string]any
@@ -257,10 +302,15 @@ func (s *Server) createComment(c call) any {
 func (s *Server) editComment(c call) any {
 	for _, p := range s.pulls {
 		for _, comment := range p.Comments {
-			if strconv.Itoa(comment.ID) == c.r.PathValue("id") {
-				comment.Body, comment.UpdatedAt = c.input.Body, s.Now
-				return object{"id": comment.ID}
+			if strconv.Itoa(comment.ID) != c.r.PathValue("id") {
+				continue
 			}
+			if s.Kind == forge.GitLab && comment.User != Bot { // A Reporter may edit only its own notes.
+				c.w.WriteHeader(http.StatusForbidden)
+				return object{"message": "403 Forbidden"}
+			}
+			comment.Body, comment.UpdatedAt = c.input.Body, s.Now
+			return object{"id": comment.ID}
 		}
 	}
 	return nil

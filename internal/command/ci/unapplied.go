@@ -1,0 +1,125 @@
+package ci
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/rules/review"
+	"github.com/requeen/requeen/internal/world/forge"
+)
+
+// unappliedMerge is a merged pull request that changes an input of the plan, and after which no job has applied the
+// whole configuration. Its own job may have failed, been cancelled, be waiting, or never have been created.
+type unappliedMerge struct {
+	pull       forge.PullRequest
+	comment    *comment
+	hasRequest bool
+}
+
+func (m unappliedMerge) String() string {
+	return fmt.Sprintf("Pull request %d is merged, but has not been applied.", m.pull.Number)
+}
+
+func describeUnappliedMerges(merges []unappliedMerge) string {
+	return strings.Join(lists.Map(merges, unappliedMerge.String), "\n")
+}
+
+// mayBeIn reports whether a plan may contain changes of the merge. It returns false if the merge's reviewed changes
+// were made in another way, such as from a workstation, so that drift is not blamed on the merge.
+func (m unappliedMerge) mayBeIn(p *Plan) bool {
+	if p.Effects.IsEmpty() {
+		return false
+	}
+	reviewed := m.comment.record
+	if m.hasRequest || !reviewed.listsAllChangesOf(m.pull.Head) {
+		return true
+	}
+	return slices.ContainsFunc(reviewed.Effects.Changes, func(old review.Change) bool {
+		return slices.ContainsFunc(p.Effects.Changes, func(change review.Change) bool { return change.Text == old.Text })
+	})
+}
+
+// findEarlierMergesInPlan returns the unapplied merges before pull whose changes the plan may contain.
+func (r *Runner) findEarlierMergesInPlan(ctx context.Context, pull forge.PullRequest, p *Plan) ([]unappliedMerge, error) {
+	if p.Effects.IsEmpty() || p.OmitsConfiguration {
+		return nil, nil
+	}
+	earlier, err := r.mergesBefore(ctx, pull)
+	if err != nil {
+		return nil, err
+	}
+	unapplied, err := r.findUnappliedMerges(ctx, earlier, p.Inputs)
+	return lists.Filter(unapplied, func(m unappliedMerge) bool { return m.mayBeIn(p) }), err
+}
+
+// findUnappliedMerges returns the unapplied merges among merged, which is sorted newest first.
+func (r *Runner) findUnappliedMerges(
+	ctx context.Context, merged []forge.PullRequest, inputs []string,
+) (unapplied []unappliedMerge, err error) {
+	for _, pull := range merged {
+		c, err := r.findComment(ctx, pull.Number)
+		if err != nil {
+			return nil, err
+		}
+		if c.hasAppliedConfiguration() || c.FoundOnlyDrift { // That job has accounted for all earlier merges.
+			break
+		}
+		changesInput, err := r.changesInput(ctx, pull.Number, inputs)
+		if err != nil {
+			return nil, err
+		}
+		if !changesInput {
+			continue
+		}
+		files, err := r.requestFiles(ctx, pull.Number)
+		if err != nil {
+			return nil, err
+		}
+		hasRequest := len(files) > 0 || len(c.Request) > 0
+		unapplied = append(unapplied, unappliedMerge{pull: pull, comment: c, hasRequest: hasRequest})
+	}
+	return unapplied, nil
+}
+
+// checkAppliedMerge fails if the applied plan of pull has omitted the configuration, as the restore of one volume does,
+// and pull or an earlier merge has changes that are therefore still unapplied.
+func (r *Runner) checkAppliedMerge(ctx context.Context, pull forge.PullRequest, c *comment, inputs []string) error {
+	if !c.OmitsConfiguration {
+		return nil
+	}
+	earlier, err := r.mergesBefore(ctx, pull)
+	if err != nil {
+		return err
+	}
+	unapplied, err := r.findUnappliedMerges(ctx, slices.Insert(earlier, 0, pull), inputs)
+	if err != nil || len(unapplied) == 0 {
+		return err
+	}
+	r.logf("\nThe request has not applied the configuration. Planning again, without the request.")
+	p, _ := r.Cluster.Plan(ctx, nil, review.Effects{})
+	if p == nil {
+		return ErrFailed
+	}
+	unapplied = lists.Filter(unapplied, func(m unappliedMerge) bool { return m.mayBeIn(p) })
+	if len(unapplied) == 0 {
+		return nil
+	}
+	r.logf("\nError: %s\n%s", describeUnappliedMerges(unapplied), r.manualInstructions(nil, p))
+	return ErrFailed
+}
+
+// reportToEarlierMerges writes the result of the job of pull request number to the comments of the merges whose
+// changes that job has included. It skips merges with a request, which the job has not run.
+func (r *Runner) reportToEarlierMerges(ctx context.Context, earlier []unappliedMerge, number int64, s status) (err error) {
+	message := fmt.Sprintf("The job of pull request %d included these changes. Its comment has the log.", number)
+	for _, merge := range earlier {
+		if !merge.hasRequest {
+			err = cmp.Or(err, r.report(ctx, merge.comment, s, message))
+		}
+	}
+	return err
+}
