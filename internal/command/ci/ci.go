@@ -1,7 +1,8 @@
-// Package ci decides what requeen ci does for each event of a forge. It reaches the swarm only through Cluster.
+// Package ci implements requeen ci, which plans pull requests and applies their merges in a CI job. It accesses the
+// swarm only through Cluster.
 //
 // A pull request's comment holds the reviewed effects in a signed record. The job of the merge plans again, and applies
-// the new plan if an approval covers it.
+// the new plan if approvals cover it.
 package ci
 
 import (
@@ -19,56 +20,67 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// Cluster runs requeen's commands on the checked-out configuration. Each writes its output to the job's log.
+// Cluster runs requeen's commands on the checked-out configuration. Each method writes its output to the job's log.
 type Cluster interface {
-	// Validate checks the configuration, and CheckFormat its formatting.
+	// Validate checks that the configuration is valid.
 	Validate(ctx context.Context) Result
+	// CheckFormat checks that the configuration's files are formatted.
 	CheckFormat(ctx context.Context) Result
-	// Plan plans a request, with the same backups as the reviewed effects. A failed result may still come with a plan.
+	// Plan makes a plan for a request, and restores from the same backups as the reviewed effects. The plan is nil if
+	// none could be made. A failed result may still come with a plan.
 	Plan(ctx context.Context, request Request, reviewed review.Effects) (*Plan, Result)
-	// Apply runs the last plan, and deletes no other backups than the reviewed effects do. After a cancellation it
-	// finishes the current step.
+	// Apply runs the most recent plan, and deletes only the backups that the reviewed effects list. After a
+	// cancellation, it finishes the current step.
 	Apply(ctx context.Context, reviewed review.Effects) Result
-	// Judge runs no step of the last plan. It fails if the applications would fail an apply.
+	// Judge checks the applications as an apply of the most recent plan would, without running any step.
 	Judge(ctx context.Context) Result
-	// Check fails on drift, or if status fails.
+	// Check fails if the swarm has drifted from the configuration, or if requeen status fails.
 	Check(ctx context.Context) Result
 }
 
-// Result is how a command has ended.
+// Result is the output of a command, and whether the command has failed.
 type Result struct {
 	Output string
 	Failed bool
 }
 
-// Plan is what a job needs to know of a plan.
+// Plan holds the parts of a plan that a job needs.
 type Plan struct {
-	Effects  review.Effects
-	Outcome  outcome.Result // of its apply, if all steps succeed
+	Effects review.Effects
+	// Outcome is the result that an apply will have if all steps succeed.
+	Outcome outcome.Result
+	// Markdown is the plan as a comment shows it.
 	Markdown string
-	Inputs   []string // the files that the configuration reads, relative to its directory
+	// Inputs lists the files that the configuration reads, relative to its directory.
+	Inputs   []string
 	HasSteps bool
 	// OmitsConfiguration is set if the plan only restores the parts, or makes the backups, that its request names.
 	OmitsConfiguration bool
 	PlannedAt          time.Time
-	Lifetime           time.Duration // for how long the plan may be started; 0 for no limit
+	// Lifetime is how long after PlannedAt an apply may start. It is 0 if the plan does not expire.
+	Lifetime time.Duration
 }
 
-// ErrFailed ends a job whose log already shows the cause.
+// ErrFailed is the error of a failed job whose log already shows the cause.
 var ErrFailed = errors.New("the job has failed")
 
-// Runner runs one job.
+// Runner runs one CI job.
 type Runner struct {
 	Job     forge.Job
 	Forge   forge.Client
 	Cluster Cluster
 
-	Directory string // of the configuration, relative to the root of the checkout
-	Files     fs.FS  // that directory
-	Secret    string // signs comments
+	// Directory is the configuration's directory, relative to the root of the checkout.
+	Directory string
+	// Files holds the contents of Directory.
+	Files fs.FS
+	// Secret is the key that signs comments.
+	Secret string
 
-	MergeApproves   bool   // -approval=merge
-	Request, Digest string // the inputs of a manual run
+	// MergeApproves is set by -approval=merge, with which a merge needs no reviewer.
+	MergeApproves bool
+	// Request and Digest are the inputs of a manual run, as the user has typed them.
+	Request, Digest string
 
 	Log   io.Writer
 	Now   func() time.Time
@@ -77,7 +89,7 @@ type Runner struct {
 	defaultBranch string
 }
 
-// Run handles the job's event.
+// Run handles the job's event, and returns an error if the job must fail.
 func (r *Runner) Run(ctx context.Context) error {
 	return explainForgeError(r.dispatch(ctx))
 }
@@ -104,7 +116,7 @@ func (r *Runner) dispatch(ctx context.Context) error {
 	return r.checkOnSchedule(ctx)
 }
 
-// Validate checks the configuration and its format. It needs no secret.
+// Validate checks the configuration and its formatting. It needs no secret.
 func Validate(ctx context.Context, cluster Cluster) Result {
 	if result := cluster.Validate(ctx); result.Failed {
 		return result
@@ -112,7 +124,7 @@ func Validate(ctx context.Context, cluster Cluster) Result {
 	return cluster.CheckFormat(ctx)
 }
 
-// Err returns ErrFailed if the command has failed.
+// Err returns ErrFailed if the command has failed, and otherwise nil.
 func (r Result) Err() error {
 	if r.Failed {
 		return ErrFailed
@@ -128,6 +140,7 @@ func problem(summary, detail, remedy string) error {
 	return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 }
 
+// explainForgeError converts a failed API request into a diagnostic with a remedy. It returns other errors unchanged.
 func explainForgeError(err error) error {
 	var failure *forge.Error
 	switch {

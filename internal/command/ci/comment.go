@@ -14,24 +14,29 @@ import (
 const (
 	// maxCommentBytes is below GitHub's limit of 65536 characters, the lowest of the forges.
 	maxCommentBytes = 65000
-	// maxWriteDelay is how long after WrittenAt the forge may date a job's own edit.
+	// maxWriteDelay is how much later than WrittenAt the forge may date an edit that a job has made. A later edit is
+	// somebody else's.
 	maxWriteDelay = 30 * time.Second
-	// reportTimeout limits the write of a result, which a cancellation does not end.
+	// reportTimeout limits the time for writing a result to the comment, which continues after a cancellation.
 	reportTimeout = 6 * time.Minute
 )
 
-// comment is the one comment that jobs keep on a pull request for a directory.
+// comment is the comment that jobs maintain on a pull request for one configuration directory.
 type comment struct {
-	record            // zero unless it is authentic
-	number, id int64  // id is 0 if there is no comment to edit
-	plan       string // as markdown
+	// record is zero unless the comment's signature is valid.
+	record
+	number int64
+	// id is the forge's ID of the comment, or 0 if there is no comment to edit.
+	id int64
+	// plan is the Markdown of the plan, or "" if the comment shows none.
+	plan string
 	// title is the heading of the last plan that the comment has shown, or "" if there was none.
 	title string
-	// unverified is the status that a comment claims whose signature is wrong. It never permits an apply.
+	// unverified is the status in a comment whose signature is wrong. It never permits an apply.
 	unverified status
 }
 
-// claimedStatus also believes a comment whose signature is wrong, so it must never permit an apply.
+// claimedStatus returns the comment's status even if the signature is wrong, so the result must never permit an apply.
 func (c *comment) claimedStatus() status { return cmp.Or(c.Status, c.unverified) }
 
 // hasAppliedConfiguration reports whether a job has applied the whole configuration of this merge or of a later commit.
@@ -53,6 +58,7 @@ var headlines = map[status]string{
 	applied: "Applied.", refused: "Not applied.", applyFailed: "The apply failed.", notRepeated: "Not repeated.",
 }
 
+// marker returns the hidden text with which every comment for the job's directory starts.
 func (r *Runner) marker() string { return "<!-- requeen ci " + url.QueryEscape(r.Directory) + " " }
 
 // findComment returns the authentic comment that a job has written last. There can be several if the token's account
@@ -121,11 +127,11 @@ func (r *Runner) write(ctx context.Context, c *comment, s status, message string
 	return r.Forge.EditComment(ctx, c.number, c.id, r.render(c, message))
 }
 
-// report writes the result of a merge, also if the job was cancelled.
+// report writes the result of a merge to its comment, even if the job was cancelled.
 func (r *Runner) report(ctx context.Context, c *comment, s status, message string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
 	defer cancel()
-	_, err := r.Forge.PullRequest(ctx, c.number) // updates the server's time after a long apply
+	_, err := r.Forge.PullRequest(ctx, c.number) // This updates the server's time after a long apply.
 	if err == nil {
 		err = r.write(ctx, c, s, message)
 	}
@@ -149,7 +155,7 @@ func (r *Runner) render(c *comment, message string) string {
 		text += "\n\n### The plan before the merge"
 	}
 	c.WrittenAt = r.Forge.ServerTime()
-	const reserve = 500 // for the signature and the warning
+	const reserve = 500 // The signature and the truncation warning need this space.
 	if room := maxCommentBytes - len(r.marker()) - len(c.encode()) - len(text) - reserve; len(plan) > room {
 		plan = plan[:max(strings.LastIndex(plan[:max(room, 0)], "\n"), 0)]
 		plan = normalize(truncationWarning + strings.TrimPrefix(plan, truncationWarning))

@@ -7,7 +7,7 @@ import (
 
 const failingPlanWarning = "\n\n> [!CAUTION]\n> An apply of this plan would fail, so this job has failed."
 
-// warning returns what the first lines of a comment say about the plan's outcome, "" for a success.
+// warning returns the alert for the top of a comment if an apply of the plan would fail, and otherwise "".
 func (p *Plan) warning() string {
 	if p.Outcome.Fails() {
 		return failingPlanWarning
@@ -15,7 +15,7 @@ func (p *Plan) warning() string {
 	return ""
 }
 
-// check returns the result of a pull request's job.
+// check returns ErrFailed if an apply of the plan would fail, which also fails the pull request's job.
 func (p *Plan) check() error { return Result{Failed: p.Outcome.Fails()}.Err() }
 
 // HowToApply returns the instructions at the end of a plan's comment.
@@ -39,12 +39,14 @@ func HowToApply(request Request, effects review.Effects, expected outcome.Result
 func despiteFailure(needsApproval, mergeApproves bool) string {
 	const fixFirst = "**Fix the failure first.** Follow the remedies above, then push the fix or rerun this job.\n\n" +
 		"If this pull request has not caused the failure and can't wait, for example because it repairs another one, "
-	const stillFails = " Later jobs fail until the rest is fixed. If your branch rules require this check, an administrator has to override it."
+	const stillFails = " Later jobs fail until the rest is fixed. " +
+		"If your branch rules require this check, an administrator has to override it."
 	switch {
 	case !needsApproval:
 		return fixFirst + "you can merge despite the failed check. That changes nothing in the swarm." + stillFails
 	case mergeApproves:
 		return fixFirst + "you can merge despite the failed check. requeen still applies these effects." + stillFails
 	}
-	return fixFirst + "you can approve this commit and merge despite the failed check. requeen still applies these effects." + stillFails
+	return fixFirst + "you can approve this commit and merge despite the failed check. " +
+		"requeen still applies these effects." + stillFails
 }

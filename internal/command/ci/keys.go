@@ -19,10 +19,10 @@ const (
 	DigestVariable   = "REQUEEN_DIGEST"
 )
 
-// SecretVariables are hidden from the configuration and from the programs that requeen starts.
+// SecretVariables lists the variables that are hidden from the configuration and from the programs that requeen starts.
 var SecretVariables = []string{TokenVariable, SecretVariable, SSHKeyVariable, IdentityVariable}
 
-// Secrets are those of a job.
+// Secrets holds a job's API token, the key that signs its comments, and its private keys.
 type Secrets struct {
 	Token, CommentSecret string
 	sshKey, identity     string
@@ -47,12 +47,13 @@ func ReadSecrets(getenv func(string) string) (s Secrets, err error) {
 	return s, nil
 }
 
-// readKey accepts a key, or its path as in a GitLab variable of the type File.
+// readKey returns the key in an environment variable. If the value is an absolute path, as in a GitLab variable of the
+// type File, the key is read from that file.
 func readKey(getenv func(string) string, variable string) (string, error) {
 	key := getenv(variable)
 	if filepath.IsAbs(key) {
 		data, err := os.ReadFile(key)
-		if err != nil { // without the path, which may be a part of a key
+		if err != nil { // The message omits the path, which may be part of a key.
 			return "", fmt.Errorf("the file that %s names can't be read: %w", variable, errors.Unwrap(err))
 		}
 		key = string(data)
@@ -60,10 +61,11 @@ func readKey(getenv func(string) string, variable string) (string, error) {
 	return strings.TrimSpace(strings.ReplaceAll(key, "\r\n", "\n")), nil
 }
 
-// KeyFiles are the paths of a job's keys.
+// KeyFiles holds the paths of the files that Secrets.Write has created.
 type KeyFiles struct {
 	SSHConfig string
-	Identity  string // "" if the job has none
+	// Identity is "" if the job has no identity for decrypting backups.
+	Identity string
 }
 
 const sshConfigTemplate = `IdentityFile %q
@@ -74,8 +76,8 @@ StrictHostKeyChecking yes
 Include %q
 `
 
-// Write stores the keys in a private directory, with an ssh configuration that trusts only the hosts in knownHosts.
-// That configuration includes the runner's own, for users, ports and jump hosts.
+// Write stores the keys in a private directory, with an SSH configuration that trusts only the hosts in the file
+// knownHosts. That configuration includes runnerConfig, or else ~/.ssh/config, for users, ports and jump hosts.
 func (s Secrets) Write(directory, knownHosts, runnerConfig string) (KeyFiles, error) {
 	hostKeys, err := os.ReadFile(knownHosts)
 	if err != nil {
@@ -88,7 +90,8 @@ func (s Secrets) Write(directory, knownHosts, runnerConfig string) (KeyFiles, er
 	}
 	write := func(name, text string) string {
 		path := filepath.Join(directory, name)
-		err = errors.Join(err, os.WriteFile(path, []byte(text+"\n"), 0o600)) // ssh needs the newline that a pasted key lacks
+		// ssh needs a final newline, which a pasted key lacks.
+		err = errors.Join(err, os.WriteFile(path, []byte(text+"\n"), 0o600))
 		return path
 	}
 	config := fmt.Sprintf(sshConfigTemplate, write("ssh_key", s.sshKey), write("known_hosts", string(hostKeys)), include)

@@ -17,18 +17,23 @@ import (
 // digest identifies the plan of a manual run, as HASH.TIME or HASH.TIME.TIME.BACKUP. Nothing is stored between the run
 // that plans and the run that applies, so the digest carries the time of the plan and the choice of its backup.
 type digest struct {
-	hash          string
-	deletions     string   // follows the hash after a dash, if the plan deletes backups
-	interruptions []string // follow those, each after an underscore
+	// hash covers the directory, the commit, the request, the effects and plannedAt.
+	hash string
+	// deletions is a hash of the backups that the plan deletes, or "". In the text, it follows hash after a dash.
+	deletions string
+	// interruptions holds a hash for each interruption. In the text, each is appended after an underscore.
+	interruptions []string
 	plannedAt     time.Time
-	backups       review.Effects // only Backup and BackupsAsOf
+	// backups holds the choice of the backup. Only its fields Backup and BackupsAsOf are set.
+	backups review.Effects
 }
 
+// timeBase is the radix in which a digest writes Unix times.
 const timeBase = 36
 
 func (r *Runner) digestOf(request Request, effects review.Effects, plannedAt time.Time) digest {
 	interruptions := effects.InterruptionDigests()
-	effects.Interruptions = nil // a scheduled backup may make some of them unnecessary
+	effects.Interruptions = nil // A scheduled backup may make some of them unnecessary, so the hash omits them.
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %q %s %d",
 		r.Directory, r.Job.Commit, []string(request), effects.Digest(), plannedAt.Unix()))
 	backups := review.Effects{Backup: effects.Backup, BackupsAsOf: effects.BackupsAsOf}
@@ -36,7 +41,7 @@ func (r *Runner) digestOf(request Request, effects review.Effects, plannedAt tim
 		plannedAt: plannedAt, backups: backups}
 }
 
-// covers reports whether another digest has the same effects, and no further interruptions.
+// covers reports whether other has the same effects as d, and no additional interruptions.
 func (d digest) covers(other digest) bool {
 	isNew := func(interruption string) bool { return !slices.Contains(d.interruptions, interruption) }
 	return d.hash == other.hash && !slices.ContainsFunc(other.interruptions, isNew)
@@ -51,14 +56,16 @@ func (d digest) String() string {
 	return text
 }
 
-// parseDigest accepts the spaces, quotes and label that people copy with a digest. An empty text gives the zero value.
+// parseDigest parses a digest, and ignores the spaces, quotes and label that users copy with it. It returns the zero
+// value for an empty text.
 func parseDigest(text string) (digest, error) {
 	text = strings.Trim(strings.TrimPrefix(strings.TrimSpace(text), "digest:"), " \t\"'`")
 	if text == "" {
 		return digest{}, nil
 	}
 	parseTime := func(field string) time.Time {
-		seconds, _ := strconv.ParseInt(field, timeBase, 64) // the comparison below finds a mistake
+		// The comparison with d.String below detects an invalid number.
+		seconds, _ := strconv.ParseInt(field, timeBase, 64)
 		return time.Unix(seconds, 0).UTC()
 	}
 	var fields [4]string
@@ -76,6 +83,7 @@ func parseDigest(text string) (digest, error) {
 	return d, nil
 }
 
+// manualInstructions returns the text that says how to apply a plan in a manual run. It ends with the digest.
 func (r *Runner) manualInstructions(request Request, p *Plan) string {
 	text := "To apply this plan, run the workflow manually on " + r.Job.Branch + " with:\n"
 	if len(request) > 0 {
@@ -86,6 +94,8 @@ func (r *Runner) manualInstructions(request Request, p *Plan) string {
 	return text + "  digest:  " + r.digestOf(request, p.Effects, p.PlannedAt).String()
 }
 
+// runManually runs a job that a user has started. Without a digest, it only plans. With a valid and unused digest, it
+// applies the plan.
 func (r *Runner) runManually(ctx context.Context) error {
 	request, err := parseRequest(r.Request)
 	if err != nil {
@@ -99,7 +109,8 @@ func (r *Runner) runManually(ctx context.Context) error {
 	if p == nil {
 		return ErrFailed
 	}
-	merged, err := r.recentMerges(ctx) // before the branch is read, so that the job's commit contains them all
+	// The merges are read before the branch, so that the job's commit contains them all.
+	merged, err := r.recentMerges(ctx)
 	if err != nil {
 		return err
 	}
@@ -145,14 +156,16 @@ func (r *Runner) runManually(ctx context.Context) error {
 	return r.applyManually(ctx, waiting, reviewed)
 }
 
-// waitingMerge is a merged pull request that a manual run concludes.
+// waitingMerge is a merged pull request whose comment will get the result of a manual run.
 type waitingMerge struct {
-	comment     *comment
-	isContinued bool // the run has only the continuation of its request
+	comment *comment
+	// isContinued is set if the run has only the continuation of the pull request's request.
+	isContinued bool
 	hasRequest  bool
 }
 
-// applyManually marks the merges first, so that no rerun of their jobs repeats a request if this job is killed.
+// applyManually applies the plan, and writes the result to the comments of the waiting merges. It first marks their
+// requests as started, so that no rerun of their jobs repeats a request if this job is killed.
 func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge, reviewed review.Effects) error {
 	for _, merge := range waiting {
 		if mayBeRepeated := merge.hasRequest && !merge.isContinued; !mayBeRepeated {
@@ -183,7 +196,7 @@ func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge, revi
 	return cmp.Or(unreported, result.Err())
 }
 
-// waitingMerges returns the merges that wait for the same request, or whose started request it continues.
+// waitingMerges returns the unapplied merges that have the same request, or whose started request is continued by it.
 func (r *Runner) waitingMerges(ctx context.Context, merged []forge.PullRequest, request Request) ([]waitingMerge, error) {
 	var waiting []waitingMerge
 	for _, pull := range merged {
@@ -200,12 +213,14 @@ func (r *Runner) waitingMerges(ctx context.Context, merged []forge.PullRequest, 
 			return nil, err
 		}
 		own, err := r.readRequest(files)
-		if isWithdrawn := len(own) == 0 && len(c.Request) > 0; err != nil || isWithdrawn {
+		isWithdrawn := len(own) == 0 && len(c.Request) > 0
+		if err != nil || isWithdrawn {
 			continue
 		}
 		isSame := own.isEquivalent(request)
 		isUnfinished := c.claimedStatus().hasStarted() && c.claimedStatus() != notRepeated
-		if isSame || isUnfinished && own.continuation().isEquivalent(request) {
+		isContinuation := isUnfinished && own.continuation().isEquivalent(request)
+		if isSame || isContinuation {
 			waiting = append(waiting, waitingMerge{comment: c, isContinued: !isSame, hasRequest: len(own) > 0})
 		}
 	}

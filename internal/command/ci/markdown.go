@@ -10,7 +10,8 @@ import (
 
 const maxBlockBytes = 6000
 
-// normalize removes what a forge may change when it stores a comment.
+// normalize removes the control characters and the surrounding white space, which a forge may change when it stores a
+// comment.
 func normalize(text string) string {
 	return strings.TrimSpace(strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {
@@ -20,9 +21,10 @@ func normalize(text string) string {
 	}, text))
 }
 
-// codeBlock shows text literally. Of a long text it keeps the start and the end.
+// codeBlock returns Markdown that shows text literally, without secrets. It omits the middle of a long text.
 //
-// The block is indented: no text can close it, and no line starts with the slash of a GitLab quick action.
+// The block is indented instead of fenced, so no text can close it, and no line starts with the slash of a GitLab quick
+// action.
 func codeBlock(text string) string {
 	text = "    " + strings.ReplaceAll(normalize(diag.Hide(text)), "\n", "\n    ")
 	if len(text) > maxBlockBytes {

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
+// planPullRequest runs the job of an open pull request: it validates, plans, and writes the comment.
 func (r *Runner) planPullRequest(ctx context.Context) error {
 	pull, isCurrent, err := r.currentPullRequest(ctx)
 	if !isCurrent {
@@ -31,7 +32,7 @@ func (r *Runner) planPullRequest(ctx context.Context) error {
 	if !result.Failed {
 		request, p, result = r.planFiles(ctx, files, review.Effects{}, false)
 	}
-	if pull, isCurrent, err = r.currentPullRequest(ctx); !isCurrent { // planning takes time
+	if pull, isCurrent, err = r.currentPullRequest(ctx); !isCurrent { // The pull request may have changed during planning.
 		return err
 	}
 	c, err := r.findComment(ctx, pull.Number)
@@ -39,7 +40,7 @@ func (r *Runner) planPullRequest(ctx context.Context) error {
 		return err
 	}
 	if p == nil {
-		c.plan = "" // the record stays, so that an approval outlasts a temporary failure
+		c.plan = "" // The record stays, so that an approval outlasts a temporary failure.
 		message := fmt.Sprintf("requeen could not plan commit %s.%s", r.Job.Commit, failureLog(result.Output))
 		return cmp.Or(r.write(ctx, c, planFailed, message), ErrFailed)
 	}
@@ -60,19 +61,24 @@ func (r *Runner) planPullRequest(ctx context.Context) error {
 	return cmp.Or(r.showPlan(ctx, pull, c, request, p), p.check())
 }
 
-// currentPullRequest reports whether the job may still write the comment.
+// currentPullRequest fetches the job's pull request. isCurrent reports whether it is still open and has no newer
+// commit, so that the job may write its comment.
 func (r *Runner) currentPullRequest(ctx context.Context) (pull forge.PullRequest, isCurrent bool, err error) {
 	if pull, err = r.Forge.PullRequest(ctx, r.Job.Number); err != nil {
 		return pull, false, err
 	}
-	if isCurrent = pull.IsOpen && pull.Head == r.Job.Commit; !isCurrent {
+	isCurrent = pull.IsOpen && pull.Head == r.Job.Commit
+	if !isCurrent {
 		r.logf("The pull request is closed or has a newer commit, so this job leaves its comment as it is.")
 	}
 	return pull, isCurrent, nil
 }
 
-// planFiles plans the request in a pull request's files, or its continuation if it has started.
-func (r *Runner) planFiles(ctx context.Context, files []string, reviewed review.Effects, hasStarted bool) (Request, *Plan, Result) {
+// planFiles reads the request from a pull request's request files, and plans it. If an earlier job has started the
+// request, planFiles plans its continuation instead, but still returns the original request.
+func (r *Runner) planFiles(
+	ctx context.Context, files []string, reviewed review.Effects, hasStarted bool,
+) (Request, *Plan, Result) {
 	request, err := r.readRequest(files)
 	if err != nil {
 		r.logf("Error: %v", err)
@@ -86,9 +92,12 @@ func (r *Runner) planFiles(ctx context.Context, files []string, reviewed review.
 	return request, p, result
 }
 
+// showPlan writes a plan to the comment. Earlier approvals stay valid if the commit, the request and the effects are
+// unchanged.
 func (r *Runner) showPlan(ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan) error {
 	previous := c.record
-	c.record, c.plan = record{Commit: r.Job.Commit, Request: request, Effects: p.Effects}, p.Markdown
+	c.record = record{Commit: r.Job.Commit, Request: request, Effects: p.Effects}
+	c.plan = p.Markdown
 	if p.Lifetime > 0 {
 		c.ExpiresAt = p.PlannedAt.Add(p.Lifetime)
 	}
@@ -96,14 +105,17 @@ func (r *Runner) showPlan(ctx context.Context, pull forge.PullRequest, c *commen
 		c.plan = "The request is:" + codeBlock(request.String()) + c.plan
 	}
 	message := fmt.Sprintf("This is the plan of commit %s.", c.Commit)
-	switch isSameCommit := previous.Commit == c.Commit; {
-	case isSameCommit && slices.Equal(previous.Request, request) && len(previous.differences(p.Effects)) == 0:
-		c.ShownAt, c.Effects.Deletions = previous.ShownAt, previous.Effects.Deletions // an approval may precede this plan
-	case isSameCommit:
-		message += " Its effects have changed since the last plan, so earlier approvals do not count."
+	if previous.Commit == c.Commit {
+		if slices.Equal(previous.Request, request) && len(previous.differences(p.Effects)) == 0 {
+			// An approval may precede this plan, so the record keeps what the reviewer has seen.
+			c.ShownAt = previous.ShownAt
+			c.Effects.Deletions = previous.Effects.Deletions
+		} else {
+			message += " Its effects have changed since the last plan, so earlier approvals do not count."
+		}
 	}
 	message += p.warning()
-	if c.ShownAt.IsZero() { // only the forge's response tells since when the effects can be read
+	if c.ShownAt.IsZero() { // The time at which the effects became visible is known only from the forge's response.
 		if err := r.write(ctx, c, planned, message); err != nil {
 			return err
 		}

@@ -9,12 +9,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/rules/review"
 )
 
-// status is how far a pull request has come.
+// status is the stage that a pull request has reached. Its values are stored in comments.
 type status string
 
 const (
@@ -24,15 +25,16 @@ const (
 	applied     status = "applied"
 	refused     status = "refused"
 	applyFailed status = "apply-failed"
-	notRepeated status = "not-repeated" // a manual run has finished what a started request had left
+	// notRepeated means that a manual run has finished an interrupted request without repeating its restore.
+	notRepeated status = "not-repeated"
 )
 
-// hasStarted reports whether the swarm may have been changed.
+// hasStarted reports whether a job has started to apply the merge, so that the swarm may have changed.
 func (s status) hasStarted() bool { return s.isAfterMerge() && s != refused }
 
 // isConcluded reports whether a job has reported the result of the merge.
 func (s status) isConcluded() bool {
-	return s == applied || s == refused || s == applyFailed || s == notRepeated
+	return slices.Contains([]status{applied, refused, applyFailed, notRepeated}, s)
 }
 
 // isAfterMerge reports whether a job has started to apply the merge, or has refused to.
@@ -41,18 +43,18 @@ func (s status) isAfterMerge() bool { return s == applying || s.isConcluded() }
 // hasSucceeded reports whether the last apply has ended without an error.
 func (s status) hasSucceeded() bool { return s == applied || s == notRepeated }
 
-// record is the hidden part of a comment. Later releases have to read it.
+// record is the hidden, signed part of a comment. Later releases must be able to read it.
 type record struct {
 	Status  status         `json:"status"`
 	Commit  string         `json:"commit"`
 	Request Request        `json:"request,omitempty"`
 	Effects review.Effects `json:"effects"`
-	// EffectsDigest stands in for effects that do not fit in a comment. Effects then only name the backup.
+	// EffectsDigest replaces effects that are too large for a comment. Effects then names only the backup.
 	EffectsDigest string    `json:"effects_digest,omitempty"`
 	ExpiresAt     time.Time `json:"expires_at,omitzero"`
-	// ShownAt is since when the comment shows these effects, and WrittenAt when a job last wrote the comment.
-	// Both are by the forge's clock.
-	ShownAt   time.Time `json:"shown_at,omitzero"`
+	// ShownAt is the time since which the comment has shown these effects, by the forge's clock.
+	ShownAt time.Time `json:"shown_at,omitzero"`
+	// WrittenAt is the time at which a job last wrote the comment, by the forge's clock.
 	WrittenAt time.Time `json:"written_at"`
 	// PlanBytes is the length of the plan at the end of the comment.
 	PlanBytes int `json:"plan_bytes"`
@@ -77,7 +79,7 @@ const (
 	maxDecodedBytes = 16 << 20
 )
 
-// differences returns what an approval of the record does not cover.
+// differences returns a sentence for each effect of a new plan that an approval of the record does not cover.
 func (r record) differences(now review.Effects) []string {
 	switch r.EffectsDigest {
 	case "":
@@ -88,9 +90,11 @@ func (r record) differences(now review.Effects) []string {
 	return []string{"The plan is too large to list the differences."}
 }
 
+// encode returns the record as compressed JSON in base64. If that exceeds maxRecordBytes, a digest replaces the
+// effects.
 func (r record) encode() string {
 	var packed bytes.Buffer
-	compressor, _ := flate.NewWriter(&packed, flate.BestCompression) // only an invalid level fails
+	compressor, _ := flate.NewWriter(&packed, flate.BestCompression) // Only an invalid level fails.
 	_ = json.NewEncoder(compressor).Encode(r)
 	_ = compressor.Close()
 	text := base64.StdEncoding.EncodeToString(packed.Bytes())
@@ -110,7 +114,7 @@ func decodeRecord(text string) (r record, err error) {
 	return r, err
 }
 
-// sign authenticates a record together with the visible text, for one comment of one pull request.
+// sign returns the HMAC of a record and the visible text. It is valid for only one comment of one pull request.
 func (r *Runner) sign(number, commentID int64, encodedRecord, text string) string {
 	mac := hmac.New(sha256.New, []byte(r.Secret))
 	_, _ = fmt.Fprintf(mac, "requeen ci comment 1 %q %q %d %d %s\n%s",

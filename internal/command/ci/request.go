@@ -24,33 +24,35 @@ const (
 	maxRequestBytes   = 4000
 )
 
-// booleanGoals are the flags whose value is a boolean. In others, 1 or f may be a name.
+// booleanGoals lists the flags whose value is a boolean. In other flags, a value such as 1 or f may be a name.
 var booleanGoals = []string{"backup", "create", "cut-over"}
 
-// Request is a list of flags for plan and apply. No shell ever sees it.
+// Request is a list of flags for plan and apply. It is never passed to a shell.
 type Request []string
 
-// String returns text that parseRequest reads back.
+// String returns the flags as text that parseRequest accepts.
 func (r Request) String() string { return strings.Join(lists.Map(r, words.Argument), " ") }
 
-// goals returns what a request asks for as a sorted set of NAME=VALUE, whatever the order and spelling of its flags.
-// Approvals count only in a request that has nothing else.
+// goals returns the flags as a sorted set of NAME=VALUE, independent of their order and spelling. It includes -approve
+// only if the request has no other flag.
 func (r Request) goals() []string {
 	var goals, approvals []string
 	for i := 0; i < len(r); i++ {
 		name, value, hasValue := strings.Cut(strings.TrimLeft(r[i], "-"), "=")
-		if isValueNext := !hasValue && i+1 < len(r) && !strings.HasPrefix(r[i+1], "-"); isValueNext {
+		isValueNext := !hasValue && i+1 < len(r) && !strings.HasPrefix(r[i+1], "-")
+		if isValueNext {
 			i++
 			value = r[i]
 		}
 		if isSet, err := strconv.ParseBool(value); err == nil && slices.Contains(booleanGoals, name) {
-			if value = ""; !isSet {
+			if !isSet {
 				continue
 			}
+			value = ""
 		}
 		flags := lists.Map(strings.Split(cmp.Or(value, "true"), ","), func(v string) string { return name + "=" + v })
 		switch name {
-		case "auto-approve", "skip-backup": // the same data is restored with and without them
+		case "auto-approve", "skip-backup": // These flags do not change which data is restored.
 		case "approve":
 			approvals = append(approvals, flags...)
 		default:
@@ -65,7 +67,8 @@ func (r Request) goals() []string {
 
 func (r Request) isEquivalent(other Request) bool { return slices.Equal(r.goals(), other.goals()) }
 
-// continuation returns the request that finishes a started one without repeating it. Only a restore loses its flags.
+// continuation returns the request that finishes r after an interruption without repeating it. That is the empty
+// request for a restore, and otherwise r.
 func (r Request) continuation() Request {
 	if slices.ContainsFunc(r.goals(), func(goal string) bool { return strings.HasPrefix(goal, "restore=") }) {
 		return nil
@@ -73,7 +76,7 @@ func (r Request) continuation() Request {
 	return r
 }
 
-// parseRequest splits text into words. It accepts a whole command, as requeen's messages suggest it.
+// parseRequest splits text into flags. It also accepts a whole command, as requeen's messages print it.
 func parseRequest(text string) (Request, error) {
 	if len(text) > maxRequestBytes {
 		return nil, fmt.Errorf("the request is longer than %d bytes", maxRequestBytes)
@@ -96,14 +99,19 @@ func (r *Runner) requestFiles(ctx context.Context, number int64) ([]string, erro
 	return r.changedRequests(ctx, number, func(file forge.ChangedFile) bool { return file.HasNewContent })
 }
 
-// Git also shows a new request as a rename if the pull request deletes an old one with the same text.
+// renamedMessage explains why a renamed request file is ignored. Git also shows a new request as a rename if the pull
+// request deletes an old one with the same text.
 const renamedMessage = "**A renamed file is no new request.** To run its flags again, add a comment line to it:"
 
 func isOnlyRenamed(file forge.ChangedFile) bool {
 	return !file.HasNewContent && file.PreviousPath != ""
 }
 
-func (r *Runner) changedRequests(ctx context.Context, number int64, matches func(forge.ChangedFile) bool) (files []string, err error) {
+// changedRequests returns the request files whose change in a pull request matches, and that the checkout still has.
+// The paths are relative to the configuration's directory.
+func (r *Runner) changedRequests(
+	ctx context.Context, number int64, matches func(forge.ChangedFile) bool,
+) (files []string, err error) {
 	changed, err := r.Forge.ChangedFiles(ctx, number)
 	for _, change := range lists.Filter(changed, matches) {
 		name := change.Path
@@ -122,6 +130,7 @@ func isDocumentation(file string) bool {
 	return path.Ext(file) == ".md" || strings.HasPrefix(path.Base(file), ".")
 }
 
+// readRequest parses the only file in files. It returns nil if there is none, and an error if there are several.
 func (r *Runner) readRequest(files []string) (Request, error) {
 	if len(files) == 0 {
 		return nil, nil

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// gitRoot returns the top of the Git repository around dir, which is absolute and need not exist. Without
-// a repository it returns the working directory if that contains dir, and otherwise dir.
+// gitRoot returns the root of the Git repository that contains dir, which is absolute and need not exist. Without a
+// repository, it returns the working directory if that contains dir, and otherwise dir.
 func gitRoot(dir string) string {
 	for at := dir; at != filepath.Dir(at); at = filepath.Dir(at) {
 		if _, err := os.Lstat(filepath.Join(at, ".git")); err == nil {
@@ -28,7 +28,8 @@ func contains(dir, path string) bool {
 	return err == nil && filepath.IsLocal(relative)
 }
 
-// defaultBranch returns the branch that pull requests are merged into, as far as the clone knows it.
+// defaultBranch returns the name of the repository's default branch. If the clone has not recorded that of its origin,
+// the result is a guess from the local branches.
 func defaultBranch(ctx context.Context, root string) string {
 	git := func(args ...string) string {
 		out, _ := exec.CommandContext(ctx, "git", append([]string{"-C", root}, args...)...).Output()

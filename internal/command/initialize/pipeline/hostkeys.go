@@ -14,10 +14,10 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// knownHostsFile lies beside the configuration.
+// knownHostsFile is the name of the file with the host keys that jobs trust, in the configuration's directory.
 const knownHostsFile = "known_hosts"
 
-// sshTargets returns the nodes' hosts and the SFTP servers.
+// sshTargets returns the SSH destinations of a configuration: the hosts of its nodes, and its SFTP servers.
 func sshTargets(cfg *schema.Config) (targets []schema.Target) {
 	for _, n := range slices.Concat(cfg.Nodes, cfg.Incoming) {
 		if n.Connection.SSH.Host != "" {
@@ -33,10 +33,10 @@ func sshTargets(cfg *schema.Config) (targets []schema.Target) {
 	return targets
 }
 
-// sshSettings is the output of ssh -G, by the options' names in lower case.
+// sshSettings holds the output of ssh -G. The keys are the names of the options in lower case.
 type sshSettings map[string]string
 
-// settingsOf resolves a target by the user's ssh configuration. It makes no connection.
+// settingsOf returns the settings that the user's SSH configuration has for a target. It makes no connection.
 func settingsOf(ctx context.Context, target schema.Target) (sshSettings, error) {
 	args := []string{"-G"}
 	if config := os.Getenv("RQ_SSH_CONFIG"); config != "" {
@@ -53,7 +53,8 @@ func settingsOf(ctx context.Context, target schema.Target) (sshSettings, error) 
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("can't read ssh's settings for %s: %w: %s", target.Host, err, strings.TrimSpace(stderr.String()))
+		return nil, fmt.Errorf("can't read ssh's settings for %s: %w: %s",
+			target.Host, err, strings.TrimSpace(stderr.String()))
 	}
 	settings := sshSettings{}
 	for line := range strings.Lines(string(out)) {
@@ -64,7 +65,7 @@ func settingsOf(ctx context.Context, target schema.Target) (sshSettings, error) 
 	return settings, nil
 }
 
-// keyName is the name under which ssh looks for the host's key.
+// keyName returns the name under which ssh looks up the host's key in known_hosts files.
 func (s sshSettings) keyName() string {
 	name := s["hostname"]
 	if s["port"] != "22" {
@@ -73,14 +74,14 @@ func (s sshSettings) keyName() string {
 	return cmp.Or(s["hostkeyalias"], name)
 }
 
-// isPortable reports whether a machine without the user's ssh configuration makes the same connection.
+// isPortable reports whether a machine without the user's SSH configuration would make the same connection to target.
 func (s sshSettings) isPortable(target schema.Target) bool {
 	isDirect := s["proxyjump"] == "" && s["proxycommand"] == "" && s["hostkeyalias"] == ""
 	isSameAddress := strings.EqualFold(s["hostname"], target.Host) && s["port"] == strconv.Itoa(cmp.Or(target.Port, 22))
 	return isDirect && isSameAddress && target.User != ""
 }
 
-// jumpHosts returns the hosts of ProxyJump, whose keys the job needs too.
+// jumpHosts returns the hosts in the ProxyJump option. Jobs need their host keys too.
 func (s sshSettings) jumpHosts() (targets []schema.Target) {
 	for hop := range strings.SplitSeq(s["proxyjump"], ",") {
 		if u, err := url.Parse("ssh://" + strings.TrimPrefix(hop, "ssh://")); err == nil && u.Host != "" {
@@ -91,13 +92,14 @@ func (s sshSettings) jumpHosts() (targets []schema.Target) {
 	return targets
 }
 
-// findKeys returns the entries of a host in known_hosts files, with its plain name in place of a hash or a pattern.
+// findKeys returns the lines for a host in known_hosts files, with the plain name in place of a hash or a pattern.
 func findKeys(ctx context.Context, name string, files ...string) (entries []string) {
 	for _, file := range files {
 		if rest, isInHome := strings.CutPrefix(file, "~/"); isInHome {
 			file = os.Getenv("HOME") + "/" + rest
 		}
-		out, _ := exec.CommandContext(ctx, "ssh-keygen", "-F", name, "-f", file).Output() // fails if there is no entry
+		// It fails if the file has no entry.
+		out, _ := exec.CommandContext(ctx, "ssh-keygen", "-F", name, "-f", file).Output()
 		for line := range strings.Lines(string(out)) {
 			fields, marker := strings.Fields(line), ""
 			if strings.HasPrefix(line, "@") {
@@ -111,15 +113,20 @@ func findKeys(ctx context.Context, name string, files ...string) (entries []stri
 	return entries
 }
 
+// hostKeys is the result of merging the host keys that the user trusts into knownHostsFile.
 type hostKeys struct {
-	text        string   // of the knownHostsFile
-	missing     []string // hosts without a key
-	changed     []string // hosts for which the user trusts only other keys than the file has
+	// text is the new content of knownHostsFile.
+	text string
+	// missing lists the hosts for which no key is known.
+	missing []string
+	// changed lists the hosts for which the user trusts none of the keys in the file, but another one.
+	changed []string
+	// notPortable lists the hosts whose connection depends on the user's SSH configuration.
 	notPortable []string
 }
 
-// collectHostKeys adds the keys that the user's ssh trusts to those of a file. It never asks the network for a key,
-// and replaces none: the user's own entry may be the outdated one.
+// collectHostKeys adds the host keys that the user's SSH client trusts to those in file, without writing the file. It
+// never fetches a key from the network. It replaces no key, because the user's own entry may be the outdated one.
 func collectHostKeys(ctx context.Context, targets []schema.Target, file string) (keys hostKeys, err error) {
 	if keys.text, err = readOptional(file); err != nil {
 		return keys, err
@@ -144,7 +151,8 @@ func collectHostKeys(ctx context.Context, targets []schema.Target, file string) 
 		seen[name] = true
 		targets = append(targets, settings.jumpHosts()...)
 		committed := findKeys(ctx, name, file)
-		trusted := findKeys(ctx, name, strings.Fields(settings["userknownhostsfile"]+" "+settings["globalknownhostsfile"])...)
+		trustedFiles := strings.Fields(settings["userknownhostsfile"] + " " + settings["globalknownhostsfile"])
+		trusted := findKeys(ctx, name, trustedFiles...)
 		isCommitted := func(entry string) bool { return slices.Contains(committed, entry) }
 		switch {
 		case len(committed) == 0 && len(trusted) == 0:

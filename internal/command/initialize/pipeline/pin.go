@@ -16,7 +16,8 @@ import (
 	"time"
 )
 
-// pinFile has one line: the SHA-256 of the archive that jobs install, and its URL.
+// pinFile is the name of the file that selects the requeen archive which jobs install. Its only line has the archive's
+// SHA-256 and URL.
 const pinFile = "requeen.pin"
 
 const downloadTimeout = 10 * time.Minute
@@ -26,15 +27,16 @@ var (
 	isRelease = regexp.MustCompile(`^\d+\.\d+\.\d+(-[a-z]+\.?\d*)?$`).MatchString
 )
 
-// releaseURL returns the archive of a version, or "" if the version is no release.
+// releaseURL returns the URL of a version's linux/amd64 archive, or "" if the version is not a release.
 func releaseURL(version string) string {
 	if !isRelease(version) {
 		return ""
 	}
-	return fmt.Sprintf("https://github.com/requeen/requeen/releases/download/v%[1]s/requeen_%[1]s_linux_amd64.tar.gz", version)
+	const format = "https://github.com/requeen/requeen/releases/download/v%[1]s/requeen_%[1]s_linux_amd64.tar.gz"
+	return fmt.Sprintf(format, version)
 }
 
-// pinOf downloads an archive, and returns its line for the pinFile.
+// pinOf downloads an archive, and returns the line of pinFile that selects it.
 func pinOf(ctx context.Context, address string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
@@ -68,7 +70,7 @@ func openURL(ctx context.Context, u *url.URL) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Accept-Encoding", "identity") // the bytes that curl gets
+	request.Header.Set("Accept-Encoding", "identity") // The checksum must cover the same bytes that curl receives.
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return nil, err
@@ -80,6 +82,7 @@ func openURL(ctx context.Context, u *url.URL) (io.ReadCloser, error) {
 	return response.Body, nil
 }
 
+// findBinary returns an error unless a .tar.gz archive has the file requeen in a top-level directory.
 func findBinary(archive io.Reader) error {
 	unzipped, err := gzip.NewReader(archive)
 	if err != nil {

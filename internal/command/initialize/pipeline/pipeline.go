@@ -1,5 +1,6 @@
-// Package pipeline is init -ci. It writes the workflow that runs requeen ci, the checksum of the binary and
-// the hosts' keys, and lists what is left to set up. It contacts neither a forge nor a host.
+// Package pipeline implements requeen init -ci. It writes the workflow that runs requeen ci, the checksum of the
+// archive that jobs install, and the hosts' keys. It also lists what is left to set up. It contacts neither a forge nor
+// a host.
 package pipeline
 
 import (
@@ -22,29 +23,39 @@ import (
 
 // Options are the inputs of init -ci.
 type Options struct {
-	Forge   string
-	Dir     string // of the configuration
-	Archive string // the URL of the archive to pin; by default the pinned one, or else the release of Version
+	// Forge is one of Forges.
+	Forge string
+	// Dir is the configuration's directory.
+	Dir string
+	// Archive is the URL of the archive that jobs install. If it is "", the pinned archive stays. Without one, the
+	// release of Version is pinned.
+	Archive string
+	// Version is the version of the running requeen.
 	Version string
 }
 
-// Setup writes the files for one configuration.
+// Setup writes the CI files for one configuration.
 type Setup struct {
-	options  Options
-	root     string // the top of the Git repository
+	options Options
+	// root is the root directory of the Git repository.
+	root     string
 	workflow workflow
-	pin      string // empty if no archive is known
-	result   Result
+	// pin is the line for pinFile, or "" if no archive is known.
+	pin    string
+	result Result
 }
 
-// Result is what init tells the user.
+// Result holds what init reports to the user.
 type Result struct {
-	Written []string // relative to the top of the Git repository
-	Steps   []string // what the user has to do next
-	Warning string   // who can reach the hosts; empty unless the workflow is new
+	// Written lists the files that were created or changed, relative to the root of the Git repository.
+	Written []string
+	// Steps lists what the user has to do next.
+	Steps []string
+	// Warning says who can reach the hosts through CI. It is "" unless the workflow is new.
+	Warning string
 }
 
-// isPlainPath accepts what needs no quotes in YAML or in a shell.
+// isPlainPath reports whether a path needs no quotes in YAML or in a shell.
 var isPlainPath = regexp.MustCompile(`^[\w./-]+$`).MatchString
 
 // Prepare checks the options and downloads the archive. It writes nothing.
@@ -62,8 +73,10 @@ func Prepare(ctx context.Context, o Options) (*Setup, error) {
 		return nil, err
 	}
 	if !isPlainPath(dir) {
-		return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("A workflow can't be named after the directory %q", dir),
-			Detail: "Nothing was written.", Remedy: "use only letters, digits, dots, hyphens and underscores in its name"}
+		return nil, diag.Diagnostic{
+			Severity: diag.Error, Summary: fmt.Sprintf("A workflow can't be named after the directory %q", dir),
+			Detail: "Nothing was written.", Remedy: "use only letters, digits, dots, hyphens and underscores in its name",
+		}
 	}
 	s.workflow = workflow{Forge: o.Forge, Dir: dir, Branch: defaultBranch(ctx, s.root)}
 	pinned, err := readOptional(filepath.Join(s.root, pinFile))
@@ -84,7 +97,7 @@ func Prepare(ctx context.Context, o Options) (*Setup, error) {
 	return s, nil
 }
 
-// Write writes the files. An existing workflow and existing host keys stay as they are.
+// Write writes the CI files. It changes neither an existing workflow nor the host keys that are already committed.
 func (s *Setup) Write(ctx context.Context, cfg *schema.Config) (Result, error) {
 	s.workflow.Secrets = secretsOf(cfg, s.options.Forge)
 	keysFile := filepath.Join(s.workflow.Dir, knownHostsFile)
@@ -107,6 +120,7 @@ func (s *Setup) Write(ctx context.Context, cfg *schema.Config) (Result, error) {
 	return s.result, nil
 }
 
+// writeWorkflow creates the workflow. If the file exists, it adds instructions for whatever the file lacks.
 func (s *Setup) writeWorkflow() error {
 	path := s.workflow.path()
 	existing, err := readOptional(filepath.Join(s.root, path))
@@ -125,14 +139,16 @@ func (s *Setup) writeWorkflow() error {
 	default:
 		for _, secret := range s.workflow.Secrets {
 			if !strings.Contains(existing, secret.Name+":") {
-				s.addStep("create the secret %[1]s, and add it to env in %[2]s: %[1]s: ${{ secrets.%[1]s }}", secret.Name, path)
+				s.addStep("create the secret %[1]s, and add it to env in %[2]s: %[1]s: ${{ secrets.%[1]s }}",
+					secret.Name, path)
 			}
 		}
 	}
 	return nil
 }
 
-// writeInclude makes GitLab read the workflow. A project has only one pipeline file, which may have other jobs.
+// writeInclude creates the .gitlab-ci.yml that includes the workflow. If that file exists, it may have other jobs, so
+// the user gets an instruction instead.
 func (s *Setup) writeInclude() error {
 	const file = ".gitlab-ci.yml"
 	if s.options.Forge != GitLab {
@@ -160,7 +176,8 @@ func (s *Setup) writePin() error {
 	return s.write(pinFile, s.pin+"\n")
 }
 
-// write writes a file of the Git repository, unless it has this text already.
+// write stores text in a file of the Git repository, and records the file as written. It skips a file that already has
+// this text.
 func (s *Setup) write(name, text string) error {
 	path := filepath.Join(s.root, name)
 	if existing, err := os.ReadFile(path); err == nil && string(existing) == text {
@@ -173,7 +190,7 @@ func (s *Setup) write(name, text string) error {
 	return atomicfile.WriteMode(path, []byte(text), 0o644)
 }
 
-// command repeats this set-up from the top of the Git repository.
+// command returns the command that repeats this setup from the root of the Git repository.
 func (s *Setup) command() string {
 	command := "requeen init -ci=" + s.options.Forge
 	if s.workflow.Dir != "." {
@@ -182,7 +199,7 @@ func (s *Setup) command() string {
 	return command
 }
 
-// readOptional returns "" for a file that does not exist.
+// readOptional returns the content of a file, or "" if the file does not exist.
 func readOptional(path string) (string, error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {

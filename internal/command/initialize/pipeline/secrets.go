@@ -10,14 +10,15 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// secret is an environment variable of the job, whose value the forge stores.
+// secret is an environment variable of the job whose value the forge stores. Content describes that value for the user.
 type secret struct{ Name, Content string }
 
-// schema.Outside.Environment omits the unlock key, which only recoveries need.
+// unlockKeyVariable matches the name of the variable from which the configuration reads the swarm's unlock key.
+// schema.Outside.Environment omits that variable, because only recoveries need it.
 var unlockKeyVariable = regexp.MustCompile(`(?m)^\s*unlock_key\s*=.*\benv\("(\w+)"\)`)
 
-// StorageVariables returns the environment variables that configure the access to a repository. The usual
-// credentials come first.
+// StorageVariables returns the environment variables that configure access to the backup repository at url: the usual
+// credentials, and the optional settings. Both are nil for a storage that has no such variables.
 func StorageVariables(url string) (usual, others []string) {
 	switch scheme, _, _ := strings.Cut(url, ":"); scheme {
 	case "s3":
@@ -30,7 +31,7 @@ func StorageVariables(url string) (usual, others []string) {
 	return nil, nil
 }
 
-// secretsOf returns what a job needs to plan and apply the configuration, and to restore its backups.
+// secretsOf returns the secrets that a job needs to plan and apply the configuration, and to restore its backups.
 func secretsOf(cfg *schema.Config, forge string) (list []secret) {
 	add := func(content string, names ...string) {
 		for _, name := range names {

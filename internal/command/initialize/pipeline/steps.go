@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// addStep adds an instruction to the list of what the user has to do next.
 func (s *Setup) addStep(format string, args ...any) {
 	s.result.Steps = append(s.result.Steps, fmt.Sprintf(format, args...))
 }
@@ -28,7 +29,8 @@ func (s *Setup) addHostKeySteps(keys hostKeys, file string) {
 	}
 }
 
-// addRunnerSteps names what the configuration takes from this machine, and a runner would lack.
+// addRunnerSteps adds the instructions for setting up the runner, including the files and connections that the
+// configuration takes from this machine.
 func (s *Setup) addRunnerSteps(cfg *schema.Config) {
 	programs := "git, ssh, curl and restic"
 	if s.options.Forge == Gitea || s.options.Forge == Forgejo {
@@ -42,7 +44,8 @@ func (s *Setup) addRunnerSteps(cfg *schema.Config) {
 		"It needs %s, and must reach the hosts and the backups", label, programs)
 	for _, n := range cfg.Nodes {
 		if n.Connection.Local {
-			s.addStep(`the local connection of node %s would lead to the runner. Replace it: connection { ssh = "USER@HOST" }`, n.Name)
+			s.addStep("the local connection of node %s would lead to the runner. "+
+				`Replace it: connection { ssh = "USER@HOST" }`, n.Name)
 		}
 	}
 	for _, r := range cfg.Repositories {
@@ -63,6 +66,7 @@ func (s *Setup) addRunnerSteps(cfg *schema.Config) {
 	}
 }
 
+// addForgeSteps adds the instructions for the forge's settings, and sets the warning about who can reach the hosts.
 func (s *Setup) addForgeSteps() {
 	secrets := "create these secrets in the repository's settings for Actions:"
 	forks := "A fork gets no secrets, but can edit the workflow to ask for the swarm's runner.\n"

@@ -19,7 +19,8 @@ const (
 // Forges lists the values of init -ci.
 var Forges = []string{GitHub, GitLab, Gitea, Forgejo}
 
-// These are not for text/template, with which the linker would keep every method of the program.
+// The templates are filled in with a strings.Replacer. With text/template, the linker would keep every method of the
+// program.
 var (
 	//go:embed actions.yml.tmpl
 	actionsTemplate string
@@ -28,9 +29,11 @@ var (
 )
 
 const (
-	// isNoFork also holds for events without a pull request, where both sides are null.
+	// isNoFork is the workflow expression that is false for a pull request from a fork. It is true for events without a
+	// pull request, because both sides are then null.
 	isNoFork = "github.event.pull_request.head.repo.id == github.event.pull_request.base.repo.id"
-	// Gitea sends a job to a runner before its "if" is evaluated, so runs-on has to decide.
+	// runnerByOrigin selects another runner for forks. Gitea sends a job to a runner before it evaluates "if", so
+	// runs-on has to decide.
 	runnerByOrigin = "    # A fork's pull request gets another runner and no secrets, and is only validated.\n" +
 		"    runs-on: ${{ " + isNoFork + " && 'swarm' || '%s' }}"
 	runnerWithoutForks = "    if: " + isNoFork + " # not for forks\n    runs-on: swarm"
@@ -46,13 +49,14 @@ const (
 
 // workflow describes the CI job of one configuration.
 type workflow struct {
-	Forge   string
-	Dir     string // of the configuration, relative to the top of the Git repository
+	Forge string
+	// Dir is the configuration's directory, relative to the root of the Git repository.
+	Dir     string
 	Branch  string
 	Secrets []secret
 }
 
-// Name differs for each configuration of a Git repository.
+// Name returns the name of the workflow, which differs for each configuration in a Git repository.
 func (w workflow) Name() string {
 	if w.Dir == "." {
 		return "requeen"
@@ -60,7 +64,7 @@ func (w workflow) Name() string {
 	return "requeen-" + strings.ReplaceAll(w.Dir, "/", "-")
 }
 
-// Command returns the arguments of requeen in the job.
+// Command returns the arguments with which the job runs requeen.
 func (w workflow) Command() string {
 	if w.Dir == "." {
 		return "ci"
@@ -68,7 +72,7 @@ func (w workflow) Command() string {
 	return "-chdir=" + w.Dir + " ci"
 }
 
-// path is relative to the top of the Git repository.
+// path returns the workflow's file, relative to the root of the Git repository.
 func (w workflow) path() string {
 	if w.Forge == GitLab {
 		return path.Join(".gitlab", w.Name()+".yml")
@@ -78,7 +82,8 @@ func (w workflow) path() string {
 
 func (w workflow) render() string {
 	template := actionsTemplate
-	checkout := "actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2" // older runners lack the Node.js of v5
+	// Older runners lack the version of Node.js that v5 needs.
+	checkout := "actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2"
 	checkoutInputs := "{ persist-credentials: false }"
 	var mergeQueue, permissions, runner, manual, secrets string
 	switch w.Forge {
@@ -89,7 +94,7 @@ func (w workflow) render() string {
 		permissions = "permissions: { contents: read, pull-requests: write, statuses: write }\n"
 		runner = fmt.Sprintf(runnerByOrigin, "ubuntu-latest") + "\n    timeout-minutes: 1440"
 	case Gitea:
-		runner = fmt.Sprintf(runnerByOrigin, "forks") // by default every Gitea runner has the label ubuntu-latest
+		runner = fmt.Sprintf(runnerByOrigin, "forks") // By default, every Gitea runner has the label ubuntu-latest.
 	case Forgejo:
 		runner = runnerWithoutForks
 	case GitLab:
