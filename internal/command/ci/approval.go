@@ -15,7 +15,7 @@ import (
 func (r *Runner) refusalReason(
 	ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan,
 ) (string, error) {
-	if len(request) > 0 && c.claimedStatus().hasStarted() {
+	if len(request) > 0 && c.claimedStatus().hasApplyStarted() {
 		return "An earlier job has started this request, and may have finished. " +
 			"A second restore could overwrite newer data,\nso this plan omits any -restore. " +
 			"If nothing was restored, run the workflow manually with the original request.", nil
@@ -26,7 +26,7 @@ func (r *Runner) refusalReason(
 	if !slices.Equal(c.Request, request) {
 		return "The merged request differs from the reviewed one.", nil
 	}
-	if differences := c.differences(p.Effects); len(differences) > 0 {
+	if differences := c.unapprovedEffects(p.Effects); len(differences) > 0 {
 		return describeDifferences(differences), nil
 	}
 	return r.reviewProblem(ctx, pull, c)
@@ -102,7 +102,7 @@ func (r *Runner) findApprover(
 func (r *Runner) combineApprovals(
 	ctx context.Context, own unappliedMerge, earlier []unappliedMerge, p *Plan,
 ) (approved review.Effects, reason string, err error) {
-	isRerun := own.comment.Status.hasStarted()
+	isRerun := own.comment.Status.hasApplyStarted()
 	var problems []string
 	for _, merge := range append(slices.Clone(earlier), own) {
 		var problem string

@@ -101,7 +101,7 @@ func TestApprovals(t *testing.T) {
 				}
 				w.fails(forge.PushEvent, p, c.refusal)
 				w.wantComment(p, "**Not applied.**", c.refusal, "digest:")
-				w.fails(forge.PushEvent, p, unchanged) // the signed refusal approves nothing either
+				w.fails(forge.PushEvent, p, nothingChangedMessage) // the signed refusal approves nothing either
 				w.wantApplied()
 			})
 		})

@@ -91,10 +91,10 @@ type Runner struct {
 
 // Run handles the job's event, and returns an error if the job must fail.
 func (r *Runner) Run(ctx context.Context) error {
-	return explainForgeError(r.dispatch(ctx))
+	return explainForgeError(r.handleEvent(ctx))
 }
 
-func (r *Runner) dispatch(ctx context.Context) error {
+func (r *Runner) handleEvent(ctx context.Context) error {
 	branch, err := r.Forge.DefaultBranch(ctx)
 	if err != nil {
 		return err
@@ -106,14 +106,14 @@ func (r *Runner) dispatch(ctx context.Context) error {
 	case r.Job.Event == forge.MergeQueueEvent:
 		return r.checkQueuedPullRequest(ctx)
 	case r.Job.Branch != branch.Name:
-		return problem(fmt.Sprintf("This %s is not on the default branch", r.Job.Event), unchanged,
+		return newDiagnostic(fmt.Sprintf("This %s is not on the default branch", r.Job.Event), nothingChangedMessage,
 			fmt.Sprintf("open a pull request, or run the workflow on %s", branch.Name))
 	case r.Job.Event == forge.PushEvent:
 		return r.handlePush(ctx)
 	case r.Job.Event == forge.ManualEvent:
 		return r.runManually(ctx)
 	}
-	return r.checkOnSchedule(ctx)
+	return r.runScheduledCheck(ctx)
 }
 
 // Validate checks the configuration and its formatting. It needs no secret.
@@ -132,11 +132,11 @@ func (r Result) Err() error {
 	return nil
 }
 
-const unchanged = "Nothing was changed."
+const nothingChangedMessage = "Nothing was changed."
 
 func (r *Runner) logf(format string, args ...any) { _, _ = fmt.Fprintf(r.Log, format+"\n", args...) }
 
-func problem(summary, detail, remedy string) error {
+func newDiagnostic(summary, detail, remedy string) error {
 	return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 }
 
@@ -147,11 +147,12 @@ func explainForgeError(err error) error {
 	case !errors.As(err, &failure):
 		return err
 	case failure.IsTemporary():
-		return problem(fmt.Sprintf("The API of %s is unavailable", failure.Forge), failure.Error(),
+		return newDiagnostic(fmt.Sprintf("The API of %s is unavailable", failure.Forge), failure.Error(),
 			"rerun the job later. In an emergency, use a machine that reaches the hosts: requeen apply")
 	case failure.Status == http.StatusUnauthorized:
-		return problem(fmt.Sprintf("%s does not accept the token", failure.Forge), failure.Error(), "renew "+TokenVariable)
+		return newDiagnostic(fmt.Sprintf("%s does not accept the token", failure.Forge), failure.Error(),
+			"renew "+TokenVariable)
 	}
-	return problem(fmt.Sprintf("%s has refused a request", failure.Forge), failure.Error(),
+	return newDiagnostic(fmt.Sprintf("%s has refused a request", failure.Forge), failure.Error(),
 		"check the permissions of "+TokenVariable+": requeen ci -help")
 }

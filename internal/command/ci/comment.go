@@ -14,9 +14,9 @@ import (
 const (
 	// maxCommentBytes is below GitHub's limit of 65536 characters, the lowest of the forges.
 	maxCommentBytes = 65000
-	// maxWriteDelay is how much later than WrittenAt the forge may date an edit that a job has made. A later edit is
+	// maxOwnEditDelay is how much later than WrittenAt the forge may date an edit that a job has made. A later edit is
 	// somebody else's.
-	maxWriteDelay = 30 * time.Second
+	maxOwnEditDelay = 30 * time.Second
 	// reportTimeout limits the time for writing a result to the comment, which continues after a cancellation.
 	reportTimeout = 6 * time.Minute
 )
@@ -25,19 +25,19 @@ const (
 type comment struct {
 	// record is zero unless the comment's signature is valid.
 	record
-	number int64
+	pullNumber int64
 	// id is the forge's ID of the comment, or 0 if there is no comment to edit.
 	id int64
-	// plan is the Markdown of the plan, or "" if the comment shows none.
-	plan string
+	// planMarkdown is the Markdown of the plan, or "" if the comment shows none.
+	planMarkdown string
 	// title is the heading of the last plan that the comment has shown, or "" if there was none.
 	title string
-	// unverified is the status in a comment whose signature is wrong. It never permits an apply.
-	unverified status
+	// unverifiedStatus is the status in a comment whose signature is wrong. It never permits an apply.
+	unverifiedStatus status
 }
 
 // claimedStatus returns the comment's status even if the signature is wrong, so the result must never permit an apply.
-func (c *comment) claimedStatus() status { return cmp.Or(c.Status, c.unverified) }
+func (c *comment) claimedStatus() status { return cmp.Or(c.Status, c.unverifiedStatus) }
 
 // hasAppliedConfiguration reports whether a job has applied the whole configuration of this merge or of a later commit.
 func (c *comment) hasAppliedConfiguration() bool {
@@ -47,19 +47,22 @@ func (c *comment) hasAppliedConfiguration() bool {
 // showedPlanBeforeMerge reports whether the comment has the plan of the pull request's last commit, and already had it
 // at the time of the merge, if there was one.
 func (c *comment) showedPlanBeforeMerge(pull forge.PullRequest) bool {
-	if c.Commit != pull.Head || c.ShownAt.IsZero() || c.plan == "" {
+	if c.Commit != pull.Head || c.ShownAt.IsZero() || c.planMarkdown == "" {
 		return false
 	}
 	return pull.MergedAt.IsZero() || !pull.MergedAt.Before(c.ShownAt)
 }
 
-var headlines = map[status]string{
-	planned: "Planned.", planFailed: "The plan failed.", applying: "Applying.",
-	applied: "Applied.", refused: "Not applied.", applyFailed: "The apply failed.", notRepeated: "Not repeated.",
+var statusHeadlines = map[status]string{
+	statusPlanned: "Planned.", statusPlanFailed: "The plan failed.", statusApplying: "Applying.",
+	statusApplied: "Applied.", statusRefused: "Not applied.", statusApplyFailed: "The apply failed.",
+	statusNotRepeated: "Not repeated.",
 }
 
-// marker returns the hidden text with which every comment for the job's directory starts.
-func (r *Runner) marker() string { return "<!-- requeen ci " + url.QueryEscape(r.Directory) + " " }
+// commentMarker returns the hidden text with which every comment for the job's directory starts.
+func (r *Runner) commentMarker() string {
+	return "<!-- requeen ci " + url.QueryEscape(r.Directory) + " "
+}
 
 // findComment returns the authentic comment that a job has written last. There can be several if the token's account
 // has changed. If the jobs' account has only a comment with a wrong signature, the result is an empty comment that will
@@ -69,7 +72,7 @@ func (r *Runner) findComment(ctx context.Context, number int64) (*comment, error
 	if err != nil {
 		return nil, err
 	}
-	current := &comment{number: number}
+	current := &comment{pullNumber: number}
 	hasOwnAuthentic := false
 	for _, found := range all {
 		c := r.parseComment(number, found)
@@ -90,80 +93,82 @@ func (r *Runner) findComment(ctx context.Context, number int64) (*comment, error
 // parseComment returns nil if a comment lacks the marker of the job's directory. If its signature is wrong, the result
 // has a zero record.
 func (r *Runner) parseComment(number int64, found forge.Comment) *comment {
-	rest, hasMarker := strings.CutPrefix(normalize(found.Body), r.marker())
+	rest, hasMarker := strings.CutPrefix(normalizeCommentText(found.Body), r.commentMarker())
 	if !hasMarker {
 		return nil
 	}
 	header, text, _ := strings.Cut(rest, " -->\n")
 	encoded, signature, _ := strings.Cut(header, " ")
 	stored, err := decodeRecord(encoded)
-	if err != nil || !hmac.Equal([]byte(signature), []byte(r.sign(number, found.ID, encoded, text))) {
-		return &comment{number: number, id: found.ID, unverified: stored.Status}
+	if err != nil || !hmac.Equal([]byte(signature), []byte(r.signComment(number, found.ID, encoded, text))) {
+		return &comment{pullNumber: number, id: found.ID, unverifiedStatus: stored.Status}
 	}
 	// Somebody who edits a comment and restores it may have shown the reviewer another text in between.
-	wasRestored := found.EditedAt.After(stored.WrittenAt.Add(maxWriteDelay))
+	wasRestored := found.EditedAt.After(stored.WrittenAt.Add(maxOwnEditDelay))
 	if wasRestored && !stored.ShownAt.IsZero() {
 		stored.ShownAt = found.EditedAt
 	}
 	title, _ := cutTitle(text)
-	return &comment{record: stored, number: number, id: found.ID, title: title, plan: text[len(text)-stored.PlanBytes:]}
+	plan := text[len(text)-stored.PlanBytes:]
+	return &comment{record: stored, pullNumber: number, id: found.ID, title: title, planMarkdown: plan}
 }
 
-// write stores a comment with a new status and message. If the token may not edit the existing comment, as on GitLab
-// after the token was replaced, write creates another one.
-func (r *Runner) write(ctx context.Context, c *comment, s status, message string) error {
+// writeComment stores a comment with a new status and message. If the token may not edit the existing comment, as on
+// GitLab after the token was replaced, write creates another one.
+func (r *Runner) writeComment(ctx context.Context, c *comment, s status, message string) error {
 	c.Status = s
 	if c.id != 0 {
-		if err := r.Forge.EditComment(ctx, c.number, c.id, r.render(c, message)); !forge.IsForbidden(err) {
+		if err := r.Forge.EditComment(ctx, c.pullNumber, c.id, r.renderComment(c, message)); !forge.IsForbidden(err) {
 			return err
 		}
 		c.id = 0
 	}
-	id, err := r.Forge.CreateComment(ctx, c.number, r.render(c, message))
+	id, err := r.Forge.CreateComment(ctx, c.pullNumber, r.renderComment(c, message))
 	if err != nil {
 		return err
 	}
 	c.id = id // The signature covers the ID, so an edit has to follow.
-	return r.Forge.EditComment(ctx, c.number, c.id, r.render(c, message))
+	return r.Forge.EditComment(ctx, c.pullNumber, c.id, r.renderComment(c, message))
 }
 
-// report writes the result of a merge to its comment, even if the job was cancelled.
-func (r *Runner) report(ctx context.Context, c *comment, s status, message string) error {
+// reportResult writes the result of a merge to its comment, even if the job was cancelled.
+func (r *Runner) reportResult(ctx context.Context, c *comment, s status, message string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
 	defer cancel()
-	_, err := r.Forge.PullRequest(ctx, c.number) // This updates the server's time after a long apply.
+	_, err := r.Forge.PullRequest(ctx, c.pullNumber) // This updates the server's time after a long apply.
 	if err == nil {
-		err = r.write(ctx, c, s, message)
+		err = r.writeComment(ctx, c, s, message)
 	}
 	if err != nil {
-		r.logf("The comment on pull request %d could not be updated. It should say: %s", c.number, headlines[s])
+		r.logf("The comment on pull request %d could not be updated. It should say: %s", c.pullNumber, statusHeadlines[s])
 	}
 	return err
 }
 
-// render returns the body of a comment: the signed record, the title, the status with its message, and the plan.
-func (r *Runner) render(c *comment, message string) string {
-	title, plan := cutTitle(normalize(c.plan))
-	plan = normalize(plan)
+// renderComment returns the body of a comment: the signed record, the title, the status with its message, and the plan.
+func (r *Runner) renderComment(c *comment, message string) string {
+	title, plan := cutTitle(normalizeCommentText(c.planMarkdown))
+	plan = normalizeCommentText(plan)
 	c.title = cmp.Or(title, c.title, r.defaultTitle())
-	result := "**" + headlines[c.Status] + "**"
+	result := "**" + statusHeadlines[c.Status] + "**"
 	if !strings.HasPrefix(message, "\n") {
 		result += " "
 	}
-	text := normalize(c.title + "\n\n" + result + message)
+	text := normalizeCommentText(c.title + "\n\n" + result + message)
 	if plan != "" && c.Status.isAfterMerge() {
 		text += "\n\n### The plan before the merge"
 	}
 	c.WrittenAt = r.Forge.ServerTime()
 	const reserve = 500 // The signature and the truncation warning need this space.
-	if room := maxCommentBytes - len(r.marker()) - len(c.encode()) - len(text) - reserve; len(plan) > room {
-		plan = plan[:max(strings.LastIndex(plan[:max(room, 0)], "\n"), 0)]
-		plan = normalize(truncationWarning + strings.TrimPrefix(plan, truncationWarning))
+	freeBytes := maxCommentBytes - len(r.commentMarker()) - len(c.encode()) - len(text) - reserve
+	if len(plan) > freeBytes {
+		plan = plan[:max(strings.LastIndex(plan[:max(freeBytes, 0)], "\n"), 0)]
+		plan = normalizeCommentText(truncationWarning + strings.TrimPrefix(plan, truncationWarning))
 	}
 	c.PlanBytes = len(plan)
 	text = strings.TrimSpace(text + "\n\n" + plan)
 	encoded := c.encode()
-	return r.marker() + encoded + " " + r.sign(c.number, c.id, encoded, text) + " -->\n" + text
+	return r.commentMarker() + encoded + " " + r.signComment(c.pullNumber, c.id, encoded, text) + " -->\n" + text
 }
 
 // defaultTitle returns the heading of a comment without a plan, which would name the cluster.

@@ -52,7 +52,7 @@ func TestACommentOfAnEarlierReleaseStillApproves(t *testing.T) {
 			Status: "planned", Commit: p.Head, Effects: current.Effects,
 			ShownAt: w.Now, WrittenAt: w.Now, PlanBytes: len(plan),
 		}.encode()
-		signature := w.runner.sign(1, current.id, encoded, text)
+		signature := w.runner.signComment(1, current.id, encoded, text)
 		p.Comments[0].Body = fmt.Sprintf("<!-- requeen ci prod %s %s -->\n%s", encoded, signature, text)
 		w.approveAndMerge(p)
 		w.succeeds(forge.PushEvent, p)

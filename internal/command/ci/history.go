@@ -24,8 +24,9 @@ func (r *Runner) recentMerges(ctx context.Context) ([]forge.PullRequest, error) 
 	return merged, err
 }
 
-// mergedAt returns a placeholder for a pull request, with which a job that has no merge can call mergesBefore.
-func mergedAt(t time.Time) forge.PullRequest { return forge.PullRequest{MergedAt: t} }
+// placeholderMergedAt returns a placeholder for a pull request, with which a job that has no merge can call
+// mergesBefore.
+func placeholderMergedAt(t time.Time) forge.PullRequest { return forge.PullRequest{MergedAt: t} }
 
 // mergesBefore returns the recent merges that precede pull, newest first.
 func (r *Runner) mergesBefore(ctx context.Context, pull forge.PullRequest) ([]forge.PullRequest, error) {
@@ -78,10 +79,10 @@ func (r *Runner) checkMergeCommit(ctx context.Context, merged []forge.PullReques
 		return nil
 	}
 	number := merged[0].Number
-	if c, err := r.findComment(ctx, number); err != nil || c.claimedStatus().isConcluded() {
+	if c, err := r.findComment(ctx, number); err != nil || c.claimedStatus().hasMergeResult() {
 		return err
 	}
-	return problem(fmt.Sprintf("%s names no merge commit for pull request %d", r.Job.Forge, number),
-		"The job can't tell whether that pull request approves this commit. "+unchanged,
+	return newDiagnostic(fmt.Sprintf("%s names no merge commit for pull request %d", r.Job.Forge, number),
+		"The job can't tell whether that pull request approves this commit. "+nothingChangedMessage,
 		"rerun the job. If it fails again, run the workflow manually")
 }

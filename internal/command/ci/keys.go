@@ -39,10 +39,10 @@ func ReadSecrets(getenv func(string) string) (s Secrets, err error) {
 	s.Token, s.CommentSecret = strings.TrimSpace(getenv(TokenVariable)), cmp.Or(getenv(SecretVariable), s.sshKey)
 	const remedy = "create the secret in the repository's settings, and pass it to the job in this variable"
 	if s.Token == "" {
-		return s, problem(TokenVariable+" is empty", "The job needs a token for the forge's API.", remedy)
+		return s, newDiagnostic(TokenVariable+" is empty", "The job needs a token for the forge's API.", remedy)
 	}
 	if s.sshKey == "" {
-		return s, problem(SSHKeyVariable+" is empty", "The job needs a private key to log in to the hosts.", remedy)
+		return s, newDiagnostic(SSHKeyVariable+" is empty", "The job needs a private key to log in to the hosts.", remedy)
 	}
 	return s, nil
 }
@@ -81,7 +81,7 @@ Include %q
 func (s Secrets) Write(directory, knownHosts, runnerConfig string) (KeyFiles, error) {
 	hostKeys, err := os.ReadFile(knownHosts)
 	if err != nil {
-		return KeyFiles{}, problem("The keys of the hosts can't be read", err.Error()+".",
+		return KeyFiles{}, newDiagnostic("The keys of the hosts can't be read", err.Error()+".",
 			"commit the file known_hosts beside the configuration. To write it: requeen init -ci=FORGE")
 	}
 	include := "~/.ssh/config"

@@ -14,84 +14,86 @@ import (
 	"github.com/requeen/requeen/internal/world/forge"
 )
 
-// digest identifies the plan of a manual run, as HASH.TIME or HASH.TIME.TIME.BACKUP. Nothing is stored between the run
-// that plans and the run that applies, so the digest carries the time of the plan and the choice of its backup.
-type digest struct {
+// manualRunDigest identifies the plan of a manual run, as HASH.TIME or HASH.TIME.TIME.BACKUP. Nothing is stored between
+// the run that plans and the run that applies, so the digest carries the time of the plan and the choice of its backup.
+type manualRunDigest struct {
 	// hash covers the directory, the commit, the request, the effects and plannedAt.
 	hash string
-	// deletions is a hash of the backups that the plan deletes, or "". In the text, it follows hash after a dash.
-	deletions string
-	// interruptions holds a hash for each interruption. In the text, each is appended after an underscore.
-	interruptions []string
-	plannedAt     time.Time
-	// backups holds the choice of the backup. Only its fields Backup and BackupsAsOf are set.
-	backups review.Effects
+	// deletionsHash is a hash of the backups that the plan deletes, or "". In the text, it follows hash after a dash.
+	deletionsHash string
+	// interruptionHashes holds a hash for each interruption. In the text, each is appended after an underscore.
+	interruptionHashes []string
+	plannedAt          time.Time
+	// backupChoice holds the choice of the backup. Only its fields Backup and BackupsAsOf are set.
+	backupChoice review.Effects
 }
 
-// timeBase is the radix in which a digest writes Unix times.
-const timeBase = 36
+// digestTimeRadix is the radix in which a digest writes Unix times.
+const digestTimeRadix = 36
 
-func (r *Runner) digestOf(request Request, effects review.Effects, plannedAt time.Time) digest {
+func (r *Runner) computeDigest(request Request, effects review.Effects, plannedAt time.Time) manualRunDigest {
 	interruptions := effects.InterruptionDigests()
 	effects.Interruptions = nil // A scheduled backup may make some of them unnecessary, so the hash omits them.
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %s %q %s %d",
 		r.Directory, r.Job.Commit, []string(request), effects.Digest(), plannedAt.Unix()))
 	backups := review.Effects{Backup: effects.Backup, BackupsAsOf: effects.BackupsAsOf}
-	return digest{hash: fmt.Sprintf("%x", sum[:16]), deletions: effects.DeletionsDigest(), interruptions: interruptions,
-		plannedAt: plannedAt, backups: backups}
+	return manualRunDigest{
+		hash: fmt.Sprintf("%x", sum[:16]), deletionsHash: effects.DeletionsDigest(),
+		interruptionHashes: interruptions, plannedAt: plannedAt, backupChoice: backups,
+	}
 }
 
 // covers reports whether other has the same effects as d, and no additional interruptions.
-func (d digest) covers(other digest) bool {
-	isNew := func(interruption string) bool { return !slices.Contains(d.interruptions, interruption) }
-	return d.hash == other.hash && !slices.ContainsFunc(other.interruptions, isNew)
+func (d manualRunDigest) covers(other manualRunDigest) bool {
+	isNew := func(interruption string) bool { return !slices.Contains(d.interruptionHashes, interruption) }
+	return d.hash == other.hash && !slices.ContainsFunc(other.interruptionHashes, isNew)
 }
 
-func (d digest) String() string {
-	hashes := append([]string{strings.TrimSuffix(d.hash+"-"+d.deletions, "-")}, d.interruptions...)
-	text := strings.Join(hashes, "_") + "." + strconv.FormatInt(d.plannedAt.Unix(), timeBase)
-	if d.backups.Backup != "" {
-		text += "." + strconv.FormatInt(d.backups.BackupsAsOf.Unix(), timeBase) + "." + d.backups.Backup
+func (d manualRunDigest) String() string {
+	hashes := append([]string{strings.TrimSuffix(d.hash+"-"+d.deletionsHash, "-")}, d.interruptionHashes...)
+	text := strings.Join(hashes, "_") + "." + strconv.FormatInt(d.plannedAt.Unix(), digestTimeRadix)
+	if d.backupChoice.Backup != "" {
+		text += "." + strconv.FormatInt(d.backupChoice.BackupsAsOf.Unix(), digestTimeRadix) + "." + d.backupChoice.Backup
 	}
 	return text
 }
 
 // parseDigest parses a digest, and ignores the spaces, quotes and label that users copy with it. It returns the zero
 // value for an empty text.
-func parseDigest(text string) (digest, error) {
+func parseDigest(text string) (manualRunDigest, error) {
 	text = strings.Trim(strings.TrimPrefix(strings.TrimSpace(text), "digest:"), " \t\"'`")
 	if text == "" {
-		return digest{}, nil
+		return manualRunDigest{}, nil
 	}
 	parseTime := func(field string) time.Time {
 		// The comparison with d.String below detects an invalid number.
-		seconds, _ := strconv.ParseInt(field, timeBase, 64)
+		seconds, _ := strconv.ParseInt(field, digestTimeRadix, 64)
 		return time.Unix(seconds, 0).UTC()
 	}
 	var fields [4]string
 	copy(fields[:], strings.SplitN(text, ".", len(fields)))
 	hashes := strings.Split(fields[0], "_")
-	d := digest{interruptions: hashes[1:], plannedAt: parseTime(fields[1])}
-	d.hash, d.deletions, _ = strings.Cut(hashes[0], "-")
+	d := manualRunDigest{interruptionHashes: hashes[1:], plannedAt: parseTime(fields[1])}
+	d.hash, d.deletionsHash, _ = strings.Cut(hashes[0], "-")
 	if fields[3] != "" {
-		d.backups = review.Effects{BackupsAsOf: parseTime(fields[2]), Backup: fields[3]}
+		d.backupChoice = review.Effects{BackupsAsOf: parseTime(fields[2]), Backup: fields[3]}
 	}
 	if d.hash == "" || d.String() != text {
-		return digest{}, problem("This is not the digest of a manual run", unchanged,
+		return manualRunDigest{}, newDiagnostic("This is not the digest of a manual run", nothingChangedMessage,
 			"run the workflow without a digest, and copy the digest from the last line of its log")
 	}
 	return d, nil
 }
 
-// manualInstructions returns the text that says how to apply a plan in a manual run. It ends with the digest.
-func (r *Runner) manualInstructions(request Request, p *Plan) string {
+// manualRunInstructions returns the text that says how to apply a plan in a manual run. It ends with the digest.
+func (r *Runner) manualRunInstructions(request Request, p *Plan) string {
 	text := "To apply this plan, run the workflow manually on " + r.Job.Branch + " with:\n"
 	if len(request) > 0 {
 		text += "  request: " + request.String() + "\n"
 	} else {
 		text += "  an empty request\n"
 	}
-	return text + "  digest:  " + r.digestOf(request, p.Effects, p.PlannedAt).String()
+	return text + "  digest:  " + r.computeDigest(request, p.Effects, p.PlannedAt).String()
 }
 
 // runManually runs a job that a user has started. Without a digest, it only plans. With a valid and unused digest, it
@@ -105,7 +107,7 @@ func (r *Runner) runManually(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p, result := r.Cluster.Plan(ctx, request, given.backups)
+	p, result := r.Cluster.Plan(ctx, request, given.backupChoice)
 	if p == nil {
 		return ErrFailed
 	}
@@ -115,10 +117,11 @@ func (r *Runner) runManually(ctx context.Context) error {
 		return err
 	}
 	if branch, err := r.Forge.DefaultBranch(ctx); err != nil || branch.Commit != r.Job.Commit {
-		return cmp.Or(err, problem("A later commit has superseded this run", unchanged, "start a new manual run"))
+		return cmp.Or(err, newDiagnostic("A later commit has superseded this run", nothingChangedMessage,
+			"start a new manual run"))
 	}
 	if given.hash == "" {
-		r.logf("\n%s %s", unchanged, r.manualInstructions(request, p))
+		r.logf("\n%s %s", nothingChangedMessage, r.manualRunInstructions(request, p))
 		return result.Err()
 	}
 	notes, err := r.Forge.CommitNotes(ctx, r.Job.Commit)
@@ -130,16 +133,16 @@ func (r *Runner) runManually(ctx context.Context) error {
 	switch {
 	case slices.Contains(notes, note):
 		reason = "An earlier run has already used this digest."
-	case !given.covers(r.digestOf(request, p.Effects, given.plannedAt)):
+	case !given.covers(r.computeDigest(request, p.Effects, given.plannedAt)):
 		reason = "The digest is for another commit, another request, or other effects than those above."
 	case p.Lifetime > 0 && r.Now().After(given.plannedAt.Add(p.Lifetime)):
 		reason = "The plan of this digest has expired."
 	}
 	if reason != "" {
-		r.logf("\n%s %s\n%s", reason, unchanged, r.manualInstructions(request, p))
+		r.logf("\n%s %s\n%s", reason, nothingChangedMessage, r.manualRunInstructions(request, p))
 		return ErrFailed
 	}
-	waiting, err := r.waitingMerges(ctx, merged, request)
+	waiting, err := r.findWaitingMerges(ctx, merged, request)
 	if err != nil {
 		return err
 	}
@@ -147,7 +150,7 @@ func (r *Runner) runManually(ctx context.Context) error {
 		return err
 	}
 	reviewed := p.Effects
-	if given.deletions != reviewed.DeletionsDigest() {
+	if given.deletionsHash != reviewed.DeletionsDigest() {
 		reviewed.Deletions = nil
 	}
 	for _, merge := range waiting {
@@ -171,7 +174,7 @@ func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge, revi
 		if mayBeRepeated := merge.hasRequest && !merge.isContinued; !mayBeRepeated {
 			continue
 		}
-		if err := r.write(ctx, merge.comment, applying, applyingMessage); err != nil {
+		if err := r.writeComment(ctx, merge.comment, statusApplying, applyingMessage); err != nil {
 			return err
 		}
 	}
@@ -182,22 +185,25 @@ func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge, revi
 	}
 	var unreported error
 	for _, merge := range waiting {
-		outcome, message := applied, "A manual run has applied commit "+r.Job.Commit+"."
+		outcome, message := statusApplied, "A manual run has applied commit "+r.Job.Commit+"."
 		if result.Failed {
-			outcome, message = applyFailed, "A manual run of commit "+r.Job.Commit+" has failed."
+			outcome, message = statusApplyFailed, "A manual run of commit "+r.Job.Commit+" has failed."
 		} else if merge.isContinued {
-			outcome = notRepeated
+			outcome = statusNotRepeated
 			message += " It has not repeated the request. The earlier job may have ended before it changed anything, " +
 				"so check the applications and their data."
-			r.logf("Pull request %d: %s", merge.comment.number, message)
+			r.logf("Pull request %d: %s", merge.comment.pullNumber, message)
 		}
-		unreported = cmp.Or(unreported, r.report(ctx, merge.comment, outcome, message+log))
+		unreported = cmp.Or(unreported, r.reportResult(ctx, merge.comment, outcome, message+log))
 	}
 	return cmp.Or(unreported, result.Err())
 }
 
-// waitingMerges returns the unapplied merges that have the same request, or whose started request is continued by it.
-func (r *Runner) waitingMerges(ctx context.Context, merged []forge.PullRequest, request Request) ([]waitingMerge, error) {
+// findWaitingMerges returns the unapplied merges that have the same request, or whose started request is continued by
+// it.
+func (r *Runner) findWaitingMerges(
+	ctx context.Context, merged []forge.PullRequest, request Request,
+) ([]waitingMerge, error) {
 	var waiting []waitingMerge
 	for _, pull := range merged {
 		c, err := r.findComment(ctx, pull.Number)
@@ -205,10 +211,10 @@ func (r *Runner) waitingMerges(ctx context.Context, merged []forge.PullRequest, 
 			return nil, err
 		}
 		isUnrelated := c.id == 0 && len(request) == 0
-		if isUnrelated || c.claimedStatus() == applied {
+		if isUnrelated || c.claimedStatus() == statusApplied {
 			continue
 		}
-		files, err := r.requestFiles(ctx, pull.Number)
+		files, err := r.findRequestFiles(ctx, pull.Number)
 		if err != nil {
 			return nil, err
 		}
@@ -218,7 +224,7 @@ func (r *Runner) waitingMerges(ctx context.Context, merged []forge.PullRequest, 
 			continue
 		}
 		isSame := own.isEquivalent(request)
-		isUnfinished := c.claimedStatus().hasStarted() && c.claimedStatus() != notRepeated
+		isUnfinished := c.claimedStatus().hasApplyStarted() && c.claimedStatus() != statusNotRepeated
 		isContinuation := isUnfinished && own.continuation().isEquivalent(request)
 		if isSame || isContinuation {
 			waiting = append(waiting, waitingMerge{comment: c, isContinued: !isSame, hasRequest: len(own) > 0})

@@ -8,11 +8,11 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 )
 
-const maxBlockBytes = 6000
+const maxCodeBlockBytes = 6000
 
-// normalize removes the control characters and the surrounding white space, which a forge may change when it stores a
-// comment.
-func normalize(text string) string {
+// normalizeCommentText removes the control characters and the surrounding white space, which a forge may change when it
+// stores a comment.
+func normalizeCommentText(text string) string {
 	return strings.TrimSpace(strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {
 			return -1
@@ -26,9 +26,9 @@ func normalize(text string) string {
 // The block is indented instead of fenced, so no text can close it, and no line starts with the slash of a GitLab quick
 // action.
 func codeBlock(text string) string {
-	text = "    " + strings.ReplaceAll(normalize(diag.Hide(text)), "\n", "\n    ")
-	if len(text) > maxBlockBytes {
-		start, end := text[:maxBlockBytes/4], text[len(text)-maxBlockBytes*3/4:]
+	text = "    " + strings.ReplaceAll(normalizeCommentText(diag.Hide(text)), "\n", "\n    ")
+	if len(text) > maxCodeBlockBytes {
+		start, end := text[:maxCodeBlockBytes/4], text[len(text)-maxCodeBlockBytes*3/4:]
 		text = strings.ToValidUTF8(start+"\n    […] The job's log has the whole text.\n    "+end, "")
 	}
 	return "\n\n" + text + "\n\n"

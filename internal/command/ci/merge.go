@@ -18,7 +18,7 @@ func (r *Runner) handlePush(ctx context.Context) error {
 		return err
 	}
 	if pull.Number == 0 {
-		return cmp.Or(r.checkDirectPush(ctx), r.checkEarlierRequests(ctx, mergedAt(r.Forge.ServerTime())))
+		return cmp.Or(r.checkDirectPush(ctx), r.checkEarlierRequests(ctx, placeholderMergedAt(r.Forge.ServerTime())))
 	}
 	return cmp.Or(r.applyMerge(ctx, pull), r.checkEarlierRequests(ctx, pull))
 }
@@ -36,8 +36,8 @@ func (r *Runner) checkDirectPush(ctx context.Context) error {
 		}
 		return result.Err()
 	}
-	r.logf("\nThis commit came through no pull request, so nobody has approved its plan. %s", unchanged)
-	r.logf("%s", r.manualInstructions(nil, p))
+	r.logf("\nThis commit came through no pull request, so nobody has approved its plan. %s", nothingChangedMessage)
+	r.logf("%s", r.manualRunInstructions(nil, p))
 	return ErrFailed
 }
 
@@ -59,11 +59,11 @@ func (r *Runner) applyMerge(ctx context.Context, pull forge.PullRequest) error {
 	if err != nil {
 		return err
 	}
-	if c.Status == applied {
-		r.logf("Pull request %d was already applied. %s", pull.Number, unchanged)
+	if c.Status == statusApplied {
+		r.logf("Pull request %d was already applied. %s", pull.Number, nothingChangedMessage)
 		return r.checkAppliedMerge(ctx, pull, c, nil)
 	}
-	files, err := r.requestFiles(ctx, pull.Number)
+	files, err := r.findRequestFiles(ctx, pull.Number)
 	if err != nil {
 		return err
 	}
@@ -71,8 +71,8 @@ func (r *Runner) applyMerge(ctx context.Context, pull forge.PullRequest) error {
 	if c.Commit == pull.Head {
 		reviewed = c.Effects
 	}
-	hasStarted := c.claimedStatus().hasStarted()
-	request, p, result := r.planFiles(ctx, files, reviewed, hasStarted)
+	hasStarted := c.claimedStatus().hasApplyStarted()
+	request, p, result := r.planRequestFiles(ctx, files, reviewed, hasStarted)
 	if ctx.Err() != nil { // The comment gets no result, so later jobs report the request.
 		return ctx.Err()
 	}
@@ -80,14 +80,14 @@ func (r *Runner) applyMerge(ctx context.Context, pull forge.PullRequest) error {
 	if isSuperseded, err := r.isSuperseded(ctx, pull); isSuperseded || err != nil {
 		return err
 	}
-	if c, err = r.findComment(ctx, pull.Number); err != nil || c.Status == applied {
+	if c, err = r.findComment(ctx, pull.Number); err != nil || c.Status == statusApplied {
 		return err
 	}
-	if c.claimedStatus().hasStarted() != hasStarted { // The plan is for the request instead of its continuation.
+	if c.claimedStatus().hasApplyStarted() != hasStarted { // The plan is for the request instead of its continuation.
 		return r.applyMerge(ctx, pull)
 	}
 	if p == nil {
-		return r.refuse(ctx, c, "The plan has failed. Fix the cause, and rerun the job."+failureLog(result.Output))
+		return r.reportRefusal(ctx, c, "The plan has failed. Fix the cause, and rerun the job."+failureLog(result.Output))
 	}
 	unfinished, err := r.findUnfinishedRequests(ctx, pull)
 	if err != nil {
@@ -110,8 +110,8 @@ func (r *Runner) applyIfApproved(ctx context.Context, m plannedMerge) error {
 	}
 	m.comment.FoundOnlyDrift = isUnrelated && len(m.earlier) == 0
 	if m.comment.FoundOnlyDrift { // The status is not "applied", because the swarm differs from the configuration.
-		r.logf("\n%s\n%s", driftMessage, r.manualInstructions(nil, m.plan))
-		return r.report(ctx, m.comment, refused, driftMessage+foldedBlock("The drift", m.planResult.Output))
+		r.logf("\n%s\n%s", driftMessage, r.manualRunInstructions(nil, m.plan))
+		return r.reportResult(ctx, m.comment, statusRefused, driftMessage+foldedBlock("The drift", m.planResult.Output))
 	}
 	approved := m.comment.Effects
 	reason, err := r.refusalReason(ctx, m.pull, m.comment, m.request, m.plan)
@@ -136,12 +136,12 @@ func (r *Runner) refuseUnapproved(ctx context.Context, m plannedMerge, reason st
 		reason = describeUnappliedMerges(m.earlier) + "\n" + reason
 	}
 	request := m.request
-	if m.comment.claimedStatus().hasStarted() {
+	if m.comment.claimedStatus().hasApplyStarted() {
 		request = request.continuation()
 	}
-	instructions := r.manualInstructions(request, m.plan)
-	r.logf("\n%s\n%s\n%s", reason, unchanged, instructions)
-	return r.refuse(ctx, m.comment,
+	instructions := r.manualRunInstructions(request, m.plan)
+	r.logf("\n%s\n%s\n%s", reason, nothingChangedMessage, instructions)
+	return r.reportRefusal(ctx, m.comment,
 		codeBlock(reason+"\n\n"+instructions)+foldedBlock("The current plan", m.planResult.Output))
 }
 
@@ -149,7 +149,7 @@ func (r *Runner) refuseUnapproved(ctx context.Context, m plannedMerge, reason st
 func (r *Runner) concludeWithoutApproval(ctx context.Context, m plannedMerge) error {
 	result := m.planResult
 	isSafeToFinish := len(m.plan.Effects.Interruptions) == 0 && !result.Failed
-	finishesEarlierJob := m.comment.Status.hasStarted() && isSafeToFinish
+	finishesEarlierJob := m.comment.Status.hasApplyStarted() && isSafeToFinish
 	if !m.plan.HasSteps || finishesEarlierJob {
 		return r.applyAndReport(ctx, m, review.Effects{})
 	}
@@ -157,21 +157,21 @@ func (r *Runner) concludeWithoutApproval(ctx context.Context, m plannedMerge) er
 		result = r.Cluster.Judge(ctx)
 	}
 	if result.Failed {
-		return r.refuse(ctx, m.comment, "The swarm has a problem."+failureLog(result.Output))
+		return r.reportRefusal(ctx, m.comment, "The swarm has a problem."+failureLog(result.Output))
 	}
 	const message = "The merge changes nothing in the swarm. Backups that are due are left to the schedule."
 	r.logf(message)
-	return r.report(ctx, m.comment, applied, message)
+	return r.reportResult(ctx, m.comment, statusApplied, message)
 }
 
-// refuse writes to the comment that the job has changed nothing, and returns an error.
-func (r *Runner) refuse(ctx context.Context, c *comment, message string) error {
-	next := refused
-	if c.claimedStatus().hasStarted() { // A further rerun must also know that the apply has started.
-		next = applyFailed
+// reportRefusal writes to the comment that the job has changed nothing, and returns an error.
+func (r *Runner) reportRefusal(ctx context.Context, c *comment, message string) error {
+	next := statusRefused
+	if c.claimedStatus().hasApplyStarted() { // A further rerun must also know that the apply has started.
+		next = statusApplyFailed
 	}
 	c.FoundOnlyDrift = false
-	return cmp.Or(r.report(ctx, c, next, "The last job has changed nothing. "+message), ErrFailed)
+	return cmp.Or(r.reportResult(ctx, c, next, "The last job has changed nothing. "+message), ErrFailed)
 }
 
 const applyingMessage = "If no job is running, it was stopped before it could report: " +
@@ -179,15 +179,15 @@ const applyingMessage = "If no job is running, it was stopped before it could re
 
 func (r *Runner) applyAndReport(ctx context.Context, m plannedMerge, approved review.Effects) error {
 	m.comment.OmitsConfiguration = m.plan.OmitsConfiguration
-	if err := r.write(ctx, m.comment, applying, applyingMessage); err != nil {
+	if err := r.writeComment(ctx, m.comment, statusApplying, applyingMessage); err != nil {
 		return err
 	}
 	result := r.Cluster.Apply(ctx, approved)
-	next, message := applied, foldedBlock("Log", result.Output)
+	next, message := statusApplied, foldedBlock("Log", result.Output)
 	if result.Failed {
-		next, message = applyFailed, "Rerun the job to see what is left."+failureLog(result.Output)
+		next, message = statusApplyFailed, "Rerun the job to see what is left."+failureLog(result.Output)
 	}
-	err := cmp.Or(r.report(ctx, m.comment, next, message),
+	err := cmp.Or(r.reportResult(ctx, m.comment, next, message),
 		r.reportToEarlierMerges(ctx, m.earlier, m.pull.Number, next), result.Err())
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 
 // planPullRequest runs the job of an open pull request: it validates, plans, and writes the comment.
 func (r *Runner) planPullRequest(ctx context.Context) error {
-	pull, isCurrent, err := r.currentPullRequest(ctx)
+	pull, isCurrent, err := r.fetchCurrentPullRequest(ctx)
 	if !isCurrent {
 		return err
 	}
@@ -22,7 +22,7 @@ func (r *Runner) planPullRequest(ctx context.Context) error {
 		r.logf("This pull request is only validated, since its target is not %s.", r.defaultBranch)
 		return Validate(ctx, r.Cluster).Err()
 	}
-	files, err := r.requestFiles(ctx, pull.Number)
+	files, err := r.findRequestFiles(ctx, pull.Number)
 	if err != nil {
 		return err
 	}
@@ -30,9 +30,10 @@ func (r *Runner) planPullRequest(ctx context.Context) error {
 	var p *Plan
 	result := Validate(ctx, r.Cluster)
 	if !result.Failed {
-		request, p, result = r.planFiles(ctx, files, review.Effects{}, false)
+		request, p, result = r.planRequestFiles(ctx, files, review.Effects{}, false)
 	}
-	if pull, isCurrent, err = r.currentPullRequest(ctx); !isCurrent { // The pull request may have changed during planning.
+	// The pull request may have changed during planning.
+	if pull, isCurrent, err = r.fetchCurrentPullRequest(ctx); !isCurrent {
 		return err
 	}
 	c, err := r.findComment(ctx, pull.Number)
@@ -40,30 +41,30 @@ func (r *Runner) planPullRequest(ctx context.Context) error {
 		return err
 	}
 	if p == nil {
-		c.plan = "" // The record stays, so that an approval outlasts a temporary failure.
+		c.planMarkdown = "" // The record stays, so that an approval outlasts a temporary failure.
 		message := fmt.Sprintf("requeen could not plan commit %s.%s", r.Job.Commit, failureLog(result.Output))
-		return cmp.Or(r.write(ctx, c, planFailed, message), ErrFailed)
+		return cmp.Or(r.writeComment(ctx, c, statusPlanFailed, message), ErrFailed)
 	}
 	isUnrelated, err := r.hasUnrelatedEffects(ctx, pull.Number, files, p)
 	if err != nil {
 		return err
 	}
 	if isUnrelated {
-		return cmp.Or(r.showUnrelatedEffects(ctx, c, p, result.Output), p.check())
+		return cmp.Or(r.showUnrelatedEffects(ctx, c, p, result.Output), p.expectedFailure())
 	}
-	renamed, err := r.changedRequests(ctx, pull.Number, isOnlyRenamed)
+	renamed, err := r.findChangedRequestFiles(ctx, pull.Number, isOnlyRenamed)
 	if err != nil {
 		return err
 	}
 	if len(renamed) > 0 {
-		p.Markdown = renamedMessage + codeBlock(words.List(renamed)) + p.Markdown
+		p.Markdown = renamedRequestMessage + codeBlock(words.List(renamed)) + p.Markdown
 	}
-	return cmp.Or(r.showPlan(ctx, pull, c, request, p), p.check())
+	return cmp.Or(r.showPlan(ctx, pull, c, request, p), p.expectedFailure())
 }
 
-// currentPullRequest fetches the job's pull request. isCurrent reports whether it is still open and has no newer
+// fetchCurrentPullRequest fetches the job's pull request. isCurrent reports whether it is still open and has no newer
 // commit, so that the job may write its comment.
-func (r *Runner) currentPullRequest(ctx context.Context) (pull forge.PullRequest, isCurrent bool, err error) {
+func (r *Runner) fetchCurrentPullRequest(ctx context.Context) (pull forge.PullRequest, isCurrent bool, err error) {
 	if pull, err = r.Forge.PullRequest(ctx, r.Job.Number); err != nil {
 		return pull, false, err
 	}
@@ -74,9 +75,9 @@ func (r *Runner) currentPullRequest(ctx context.Context) (pull forge.PullRequest
 	return pull, isCurrent, nil
 }
 
-// planFiles reads the request from a pull request's request files, and plans it. If an earlier job has started the
-// request, planFiles plans its continuation instead, but still returns the original request.
-func (r *Runner) planFiles(
+// planRequestFiles reads the request from a pull request's request files, and plans it. If an earlier job has started
+// the request, planRequestFiles plans its continuation instead, but still returns the original request.
+func (r *Runner) planRequestFiles(
 	ctx context.Context, files []string, reviewed review.Effects, hasStarted bool,
 ) (Request, *Plan, Result) {
 	request, err := r.readRequest(files)
@@ -97,16 +98,16 @@ func (r *Runner) planFiles(
 func (r *Runner) showPlan(ctx context.Context, pull forge.PullRequest, c *comment, request Request, p *Plan) error {
 	previous := c.record
 	c.record = record{Commit: r.Job.Commit, Request: request, Effects: p.Effects}
-	c.plan = p.Markdown
+	c.planMarkdown = p.Markdown
 	if p.Lifetime > 0 {
 		c.ExpiresAt = p.PlannedAt.Add(p.Lifetime)
 	}
 	if len(request) > 0 {
-		c.plan = "The request is:" + codeBlock(request.String()) + c.plan
+		c.planMarkdown = "The request is:" + codeBlock(request.String()) + c.planMarkdown
 	}
 	message := fmt.Sprintf("This is the plan of commit %s.", c.Commit)
 	if previous.Commit == c.Commit {
-		if slices.Equal(previous.Request, request) && len(previous.differences(p.Effects)) == 0 {
+		if slices.Equal(previous.Request, request) && len(previous.unapprovedEffects(p.Effects)) == 0 {
 			// An approval may precede this plan, so the record keeps what the reviewer has seen.
 			c.ShownAt = previous.ShownAt
 			c.Effects.Deletions = previous.Effects.Deletions
@@ -114,15 +115,15 @@ func (r *Runner) showPlan(ctx context.Context, pull forge.PullRequest, c *commen
 			message += " Its effects have changed since the last plan, so earlier approvals do not count."
 		}
 	}
-	message += p.warning()
+	message += p.failureWarning()
 	if c.ShownAt.IsZero() { // The time at which the effects became visible is known only from the forge's response.
-		if err := r.write(ctx, c, planned, message); err != nil {
+		if err := r.writeComment(ctx, c, statusPlanned, message); err != nil {
 			return err
 		}
 		c.ShownAt = r.Forge.ServerTime()
 	}
 	warning, err := r.checkApprovals(ctx, pull, c)
-	return cmp.Or(r.write(ctx, c, planned, message+warning), err)
+	return cmp.Or(r.writeComment(ctx, c, statusPlanned, message+warning), err)
 }
 
 // checkApprovals returns a warning for the comment if the pull request has approvals of which none counts. If the forge
@@ -151,7 +152,7 @@ func (r *Runner) checkApprovals(ctx context.Context, pull forge.PullRequest, c *
 // showUnrelatedEffects writes the comment of a pull request that has not caused the effects of its plan. The record
 // gets no effects, so an approval of this pull request covers none.
 func (r *Runner) showUnrelatedEffects(ctx context.Context, c *comment, p *Plan, output string) error {
-	earlier, err := r.findEarlierMergesInPlan(ctx, mergedAt(r.Forge.ServerTime()), p)
+	earlier, err := r.findEarlierMergesInPlan(ctx, placeholderMergedAt(r.Forge.ServerTime()), p)
 	if err != nil {
 		return err
 	}
@@ -164,8 +165,8 @@ func (r *Runner) showUnrelatedEffects(ctx context.Context, c *comment, p *Plan, 
 	r.logf("\n%s", message)
 	c.record = record{Commit: r.Job.Commit}
 	c.title, _ = cutTitle(p.Markdown)
-	c.plan = ""
-	return r.write(ctx, c, planned, message+p.warning()+foldedBlock("The plan", output))
+	c.planMarkdown = ""
+	return r.writeComment(ctx, c, statusPlanned, message+p.failureWarning()+foldedBlock("The plan", output))
 }
 
 // needsApproval reports whether a plan does more than a scheduled backup does.

@@ -29,17 +29,17 @@ func (r *Runner) checkQueuedPullRequest(ctx context.Context) error {
 	if err != nil || reason == "" {
 		return err
 	}
-	return problem("The merge of this pull request would not be applied", reason,
+	return newDiagnostic("The merge of this pull request would not be applied", reason,
 		"rerun the pull request's job, have its plan approved, and add the pull request to the queue again")
 }
 
 // mayHaveEffects reports whether the plan of a pull request's last commit has a request or effects. If the comment
 // does not show that plan, the changed files decide.
 func (r *Runner) mayHaveEffects(ctx context.Context, pull forge.PullRequest, c *comment) (bool, error) {
-	if c.Status == planned && c.Commit == pull.Head {
+	if c.Status == statusPlanned && c.Commit == pull.Head {
 		return len(c.Request) > 0 || c.hasEffects(), nil
 	}
-	if files, err := r.requestFiles(ctx, pull.Number); err != nil || len(files) > 0 {
+	if files, err := r.findRequestFiles(ctx, pull.Number); err != nil || len(files) > 0 {
 		return true, err
 	}
 	return r.changesInput(ctx, pull.Number, nil)

@@ -19,29 +19,29 @@ import (
 type status string
 
 const (
-	planned     status = "planned"
-	planFailed  status = "plan-failed"
-	applying    status = "applying"
-	applied     status = "applied"
-	refused     status = "refused"
-	applyFailed status = "apply-failed"
-	// notRepeated means that a manual run has finished an interrupted request without repeating its restore.
-	notRepeated status = "not-repeated"
+	statusPlanned     status = "planned"
+	statusPlanFailed  status = "plan-failed"
+	statusApplying    status = "applying"
+	statusApplied     status = "applied"
+	statusRefused     status = "refused"
+	statusApplyFailed status = "apply-failed"
+	// statusNotRepeated means that a manual run has finished an interrupted request without repeating its restore.
+	statusNotRepeated status = "not-repeated"
 )
 
-// hasStarted reports whether a job has started to apply the merge, so that the swarm may have changed.
-func (s status) hasStarted() bool { return s.isAfterMerge() && s != refused }
+// hasApplyStarted reports whether a job has started to apply the merge, so that the swarm may have changed.
+func (s status) hasApplyStarted() bool { return s.isAfterMerge() && s != statusRefused }
 
-// isConcluded reports whether a job has reported the result of the merge.
-func (s status) isConcluded() bool {
-	return slices.Contains([]status{applied, refused, applyFailed, notRepeated}, s)
+// hasMergeResult reports whether a job has reported the result of the merge.
+func (s status) hasMergeResult() bool {
+	return slices.Contains([]status{statusApplied, statusRefused, statusApplyFailed, statusNotRepeated}, s)
 }
 
 // isAfterMerge reports whether a job has started to apply the merge, or has refused to.
-func (s status) isAfterMerge() bool { return s == applying || s.isConcluded() }
+func (s status) isAfterMerge() bool { return s == statusApplying || s.hasMergeResult() }
 
 // hasSucceeded reports whether the last apply has ended without an error.
-func (s status) hasSucceeded() bool { return s == applied || s == notRepeated }
+func (s status) hasSucceeded() bool { return s == statusApplied || s == statusNotRepeated }
 
 // record is the hidden, signed part of a comment. Later releases must be able to read it.
 type record struct {
@@ -79,8 +79,8 @@ const (
 	maxDecodedBytes = 16 << 20
 )
 
-// differences returns a sentence for each effect of a new plan that an approval of the record does not cover.
-func (r record) differences(now review.Effects) []string {
+// unapprovedEffects returns a sentence for each effect of a new plan that an approval of the record does not cover.
+func (r record) unapprovedEffects(now review.Effects) []string {
 	switch r.EffectsDigest {
 	case "":
 		return review.Compare(r.Effects, now)
@@ -114,8 +114,8 @@ func decodeRecord(text string) (r record, err error) {
 	return r, err
 }
 
-// sign returns the HMAC of a record and the visible text. It is valid for only one comment of one pull request.
-func (r *Runner) sign(number, commentID int64, encodedRecord, text string) string {
+// signComment returns the HMAC of a record and the visible text. It is valid for only one comment of one pull request.
+func (r *Runner) signComment(number, commentID int64, encodedRecord, text string) string {
 	mac := hmac.New(sha256.New, []byte(r.Secret))
 	_, _ = fmt.Fprintf(mac, "requeen ci comment 1 %q %q %d %d %s\n%s",
 		r.Job.Repository, r.Directory, number, commentID, encodedRecord, text)

@@ -24,8 +24,8 @@ const (
 	maxRequestBytes   = 4000
 )
 
-// booleanGoals lists the flags whose value is a boolean. In other flags, a value such as 1 or f may be a name.
-var booleanGoals = []string{"backup", "create", "cut-over"}
+// booleanFlags lists the flags whose value is a boolean. In other flags, a value such as 1 or f may be a name.
+var booleanFlags = []string{"backup", "create", "cut-over"}
 
 // Request is a list of flags for plan and apply. It is never passed to a shell.
 type Request []string
@@ -33,9 +33,9 @@ type Request []string
 // String returns the flags as text that parseRequest accepts.
 func (r Request) String() string { return strings.Join(lists.Map(r, words.Argument), " ") }
 
-// goals returns the flags as a sorted set of NAME=VALUE, independent of their order and spelling. It includes -approve
-// only if the request has no other flag.
-func (r Request) goals() []string {
+// canonicalFlags returns the flags as a sorted set of NAME=VALUE, independent of their order and spelling. It includes
+// -approve only if the request has no other flag.
+func (r Request) canonicalFlags() []string {
 	var goals, approvals []string
 	for i := 0; i < len(r); i++ {
 		name, value, hasValue := strings.Cut(strings.TrimLeft(r[i], "-"), "=")
@@ -44,7 +44,7 @@ func (r Request) goals() []string {
 			i++
 			value = r[i]
 		}
-		if isSet, err := strconv.ParseBool(value); err == nil && slices.Contains(booleanGoals, name) {
+		if isSet, err := strconv.ParseBool(value); err == nil && slices.Contains(booleanFlags, name) {
 			if !isSet {
 				continue
 			}
@@ -65,12 +65,14 @@ func (r Request) goals() []string {
 	return lists.Set(goals)
 }
 
-func (r Request) isEquivalent(other Request) bool { return slices.Equal(r.goals(), other.goals()) }
+func (r Request) isEquivalent(other Request) bool {
+	return slices.Equal(r.canonicalFlags(), other.canonicalFlags())
+}
 
 // continuation returns the request that finishes r after an interruption without repeating it. That is the empty
 // request for a restore, and otherwise r.
 func (r Request) continuation() Request {
-	if slices.ContainsFunc(r.goals(), func(goal string) bool { return strings.HasPrefix(goal, "restore=") }) {
+	if slices.ContainsFunc(r.canonicalFlags(), func(goal string) bool { return strings.HasPrefix(goal, "restore=") }) {
 		return nil
 	}
 	return r
@@ -94,29 +96,29 @@ func parseRequest(text string) (Request, error) {
 	return request, nil
 }
 
-// requestFiles returns the request files that a pull request adds or edits, and that the checkout still has.
-func (r *Runner) requestFiles(ctx context.Context, number int64) ([]string, error) {
-	return r.changedRequests(ctx, number, func(file forge.ChangedFile) bool { return file.HasNewContent })
+// findRequestFiles returns the request files that a pull request adds or edits, and that the checkout still has.
+func (r *Runner) findRequestFiles(ctx context.Context, number int64) ([]string, error) {
+	return r.findChangedRequestFiles(ctx, number, func(file forge.ChangedFile) bool { return file.HasNewContent })
 }
 
-// renamedMessage explains why a renamed request file is ignored. Git also shows a new request as a rename if the pull
-// request deletes an old one with the same text.
-const renamedMessage = "**A renamed file is no new request.** To run its flags again, add a comment line to it:"
+// renamedRequestMessage explains why a renamed request file is ignored. Git also shows a new request as a rename if the
+// pull request deletes an old one with the same text.
+const renamedRequestMessage = "**A renamed file is no new request.** To run its flags again, add a comment line to it:"
 
 func isOnlyRenamed(file forge.ChangedFile) bool {
 	return !file.HasNewContent && file.PreviousPath != ""
 }
 
-// changedRequests returns the request files whose change in a pull request matches, and that the checkout still has.
-// The paths are relative to the configuration's directory.
-func (r *Runner) changedRequests(
+// findChangedRequestFiles returns the request files whose change in a pull request matches, and that the checkout still
+// has. The paths are relative to the configuration's directory.
+func (r *Runner) findChangedRequestFiles(
 	ctx context.Context, number int64, matches func(forge.ChangedFile) bool,
 ) (files []string, err error) {
 	changed, err := r.Forge.ChangedFiles(ctx, number)
 	for _, change := range lists.Filter(changed, matches) {
 		name := change.Path
 		file := strings.TrimPrefix(name, r.Directory+"/")
-		if !strings.HasPrefix(name, path.Join(r.Directory, requestsDirectory)+"/") || isDocumentation(file) {
+		if !strings.HasPrefix(name, path.Join(r.Directory, requestsDirectory)+"/") || isMarkdownOrHidden(file) {
 			continue
 		}
 		if _, err := fs.Lstat(r.Files, file); !errors.Is(err, fs.ErrNotExist) {
@@ -126,7 +128,7 @@ func (r *Runner) changedRequests(
 	return files, err
 }
 
-func isDocumentation(file string) bool {
+func isMarkdownOrHidden(file string) bool {
 	return path.Ext(file) == ".md" || strings.HasPrefix(path.Base(file), ".")
 }
 

@@ -14,7 +14,7 @@ func TestBooleanFlagsAreNormalised(t *testing.T) {
 		"-create=false": "",
 		"-files=0":      "files=0",
 	} {
-		if got := strings.Join(Request{flag}.goals(), " "); got != want {
+		if got := strings.Join(Request{flag}.canonicalFlags(), " "); got != want {
 			t.Errorf("%s: got %q, want %q", flag, got, want)
 		}
 	}

@@ -42,7 +42,7 @@ func (r *Runner) isSuperseded(ctx context.Context, pull forge.PullRequest) (bool
 	if next == noSuccessor || err != nil {
 		return false, err
 	}
-	r.logf("A later commit on %s has superseded this one. %s", r.Job.Branch, unchanged)
+	r.logf("A later commit on %s has superseded this one. %s", r.Job.Branch, nothingChangedMessage)
 	if pull.Number == 0 {
 		return true, nil
 	}
@@ -66,7 +66,7 @@ func (r *Runner) checkSupersededMerge(ctx context.Context, pull forge.PullReques
 		return nil
 	}
 	r.logf("\nError: Not applied. %s", supersededMessages[next])
-	return r.refuse(ctx, c, supersededMessages[next])
+	return r.reportRefusal(ctx, c, supersededMessages[next])
 }
 
 func (r *Runner) findSuccessor(ctx context.Context, pull forge.PullRequest) (successor, error) {
@@ -94,9 +94,9 @@ func (r *Runner) findSuccessor(ctx context.Context, pull forge.PullRequest) (suc
 		switch {
 		case err != nil:
 			return noSuccessor, err
-		case c.hasAppliedConfiguration() || c.claimedStatus() == applying:
+		case c.hasAppliedConfiguration() || c.claimedStatus() == statusApplying:
 			return appliedMerge, nil
-		case c.claimedStatus().hasStarted():
+		case c.claimedStatus().hasApplyStarted():
 			next = incompleteMerge
 		}
 	}

@@ -28,9 +28,9 @@ func describeUnappliedMerges(merges []unappliedMerge) string {
 	return strings.Join(lists.Map(merges, unappliedMerge.String), "\n")
 }
 
-// mayBeIn reports whether a plan may contain changes of the merge. It returns false if the merge's reviewed changes
-// were made in another way, such as from a workstation, so that drift is not blamed on the merge.
-func (m unappliedMerge) mayBeIn(p *Plan) bool {
+// mayHaveChangesIn reports whether a plan may contain changes of the merge. It returns false if the merge's reviewed
+// changes were made in another way, such as from a workstation, so that drift is not blamed on the merge.
+func (m unappliedMerge) mayHaveChangesIn(p *Plan) bool {
 	if p.Effects.IsEmpty() {
 		return false
 	}
@@ -53,7 +53,7 @@ func (r *Runner) findEarlierMergesInPlan(ctx context.Context, pull forge.PullReq
 		return nil, err
 	}
 	unapplied, err := r.findUnappliedMerges(ctx, earlier, p.Inputs)
-	return lists.Filter(unapplied, func(m unappliedMerge) bool { return m.mayBeIn(p) }), err
+	return lists.Filter(unapplied, func(m unappliedMerge) bool { return m.mayHaveChangesIn(p) }), err
 }
 
 // findUnappliedMerges returns the unapplied merges among merged, which is sorted newest first.
@@ -75,7 +75,7 @@ func (r *Runner) findUnappliedMerges(
 		if !changesInput {
 			continue
 		}
-		files, err := r.requestFiles(ctx, pull.Number)
+		files, err := r.findRequestFiles(ctx, pull.Number)
 		if err != nil {
 			return nil, err
 		}
@@ -104,11 +104,11 @@ func (r *Runner) checkAppliedMerge(ctx context.Context, pull forge.PullRequest, 
 	if p == nil {
 		return ErrFailed
 	}
-	unapplied = lists.Filter(unapplied, func(m unappliedMerge) bool { return m.mayBeIn(p) })
+	unapplied = lists.Filter(unapplied, func(m unappliedMerge) bool { return m.mayHaveChangesIn(p) })
 	if len(unapplied) == 0 {
 		return nil
 	}
-	r.logf("\nError: %s\n%s", describeUnappliedMerges(unapplied), r.manualInstructions(nil, p))
+	r.logf("\nError: %s\n%s", describeUnappliedMerges(unapplied), r.manualRunInstructions(nil, p))
 	return ErrFailed
 }
 
@@ -118,7 +118,7 @@ func (r *Runner) reportToEarlierMerges(ctx context.Context, earlier []unappliedM
 	message := fmt.Sprintf("The job of pull request %d included these changes. Its comment has the log.", number)
 	for _, merge := range earlier {
 		if !merge.hasRequest {
-			err = cmp.Or(err, r.report(ctx, merge.comment, s, message))
+			err = cmp.Or(err, r.reportResult(ctx, merge.comment, s, message))
 		}
 	}
 	return err

@@ -17,13 +17,13 @@ func gitRoot(dir string) string {
 			return at
 		}
 	}
-	if here, err := os.Getwd(); err == nil && contains(here, dir) {
+	if here, err := os.Getwd(); err == nil && isWithinDirectory(here, dir) {
 		return here
 	}
 	return dir
 }
 
-func contains(dir, path string) bool {
+func isWithinDirectory(dir, path string) bool {
 	relative, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(relative)
 }

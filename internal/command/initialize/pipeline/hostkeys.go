@@ -36,8 +36,8 @@ func sshTargets(cfg *schema.Config) (targets []schema.Target) {
 // sshSettings holds the output of ssh -G. The keys are the names of the options in lower case.
 type sshSettings map[string]string
 
-// settingsOf returns the settings that the user's SSH configuration has for a target. It makes no connection.
-func settingsOf(ctx context.Context, target schema.Target) (sshSettings, error) {
+// resolveSSHSettings returns the settings that the user's SSH configuration has for a target. It makes no connection.
+func resolveSSHSettings(ctx context.Context, target schema.Target) (sshSettings, error) {
 	args := []string{"-G"}
 	if config := os.Getenv("RQ_SSH_CONFIG"); config != "" {
 		args = append(args, "-F", config)
@@ -65,8 +65,8 @@ func settingsOf(ctx context.Context, target schema.Target) (sshSettings, error) 
 	return settings, nil
 }
 
-// keyName returns the name under which ssh looks up the host's key in known_hosts files.
-func (s sshSettings) keyName() string {
+// knownHostsName returns the name under which ssh looks up the host's key in known_hosts files.
+func (s sshSettings) knownHostsName() string {
 	name := s["hostname"]
 	if s["port"] != "22" {
 		name = "[" + name + "]:" + s["port"]
@@ -74,8 +74,9 @@ func (s sshSettings) keyName() string {
 	return cmp.Or(s["hostkeyalias"], name)
 }
 
-// isPortable reports whether a machine without the user's SSH configuration would make the same connection to target.
-func (s sshSettings) isPortable(target schema.Target) bool {
+// worksWithoutUserConfig reports whether a machine without the user's SSH configuration would make the same connection
+// to target.
+func (s sshSettings) worksWithoutUserConfig(target schema.Target) bool {
 	isDirect := s["proxyjump"] == "" && s["proxycommand"] == "" && s["hostkeyalias"] == ""
 	isSameAddress := strings.EqualFold(s["hostname"], target.Host) && s["port"] == strconv.Itoa(cmp.Or(target.Port, 22))
 	return isDirect && isSameAddress && target.User != ""
@@ -92,8 +93,9 @@ func (s sshSettings) jumpHosts() (targets []schema.Target) {
 	return targets
 }
 
-// findKeys returns the lines for a host in known_hosts files, with the plain name in place of a hash or a pattern.
-func findKeys(ctx context.Context, name string, files ...string) (entries []string) {
+// findKnownHostsLines returns the lines for a host in known_hosts files, with the plain name in place of a hash or a
+// pattern.
+func findKnownHostsLines(ctx context.Context, name string, files ...string) (entries []string) {
 	for _, file := range files {
 		if rest, isInHome := strings.CutPrefix(file, "~/"); isInHome {
 			file = os.Getenv("HOME") + "/" + rest
@@ -115,52 +117,52 @@ func findKeys(ctx context.Context, name string, files ...string) (entries []stri
 
 // hostKeys is the result of merging the host keys that the user trusts into knownHostsFile.
 type hostKeys struct {
-	// text is the new content of knownHostsFile.
-	text string
-	// missing lists the hosts for which no key is known.
-	missing []string
-	// changed lists the hosts for which the user trusts none of the keys in the file, but another one.
-	changed []string
-	// notPortable lists the hosts whose connection depends on the user's SSH configuration.
-	notPortable []string
+	// fileContent is the new content of knownHostsFile.
+	fileContent string
+	// hostsWithoutKey lists the hosts for which no key is known.
+	hostsWithoutKey []string
+	// hostsWithChangedKey lists the hosts for which the user trusts none of the keys in the file, but another one.
+	hostsWithChangedKey []string
+	// hostsNeedingUserConfig lists the hosts whose connection depends on the user's SSH configuration.
+	hostsNeedingUserConfig []string
 }
 
 // collectHostKeys adds the host keys that the user's SSH client trusts to those in file, without writing the file. It
 // never fetches a key from the network. It replaces no key, because the user's own entry may be the outdated one.
 func collectHostKeys(ctx context.Context, targets []schema.Target, file string) (keys hostKeys, err error) {
-	if keys.text, err = readOptional(file); err != nil {
+	if keys.fileContent, err = readFileOrEmpty(file); err != nil {
 		return keys, err
 	}
-	if keys.text != "" && !strings.HasSuffix(keys.text, "\n") {
-		keys.text += "\n"
+	if keys.fileContent != "" && !strings.HasSuffix(keys.fileContent, "\n") {
+		keys.fileContent += "\n"
 	}
 	seen := map[string]bool{}
 	for ; len(targets) > 0; targets = targets[1:] {
 		target := targets[0]
-		settings, err := settingsOf(ctx, target)
+		settings, err := resolveSSHSettings(ctx, target)
 		if err != nil {
 			return keys, err
 		}
-		if !settings.isPortable(target) && !slices.Contains(keys.notPortable, target.Host) {
-			keys.notPortable = append(keys.notPortable, target.Host)
+		if !settings.worksWithoutUserConfig(target) && !slices.Contains(keys.hostsNeedingUserConfig, target.Host) {
+			keys.hostsNeedingUserConfig = append(keys.hostsNeedingUserConfig, target.Host)
 		}
-		name := settings.keyName()
+		name := settings.knownHostsName()
 		if seen[name] {
 			continue
 		}
 		seen[name] = true
 		targets = append(targets, settings.jumpHosts()...)
-		committed := findKeys(ctx, name, file)
+		committed := findKnownHostsLines(ctx, name, file)
 		trustedFiles := strings.Fields(settings["userknownhostsfile"] + " " + settings["globalknownhostsfile"])
-		trusted := findKeys(ctx, name, trustedFiles...)
+		trusted := findKnownHostsLines(ctx, name, trustedFiles...)
 		isCommitted := func(entry string) bool { return slices.Contains(committed, entry) }
 		switch {
 		case len(committed) == 0 && len(trusted) == 0:
-			keys.missing = append(keys.missing, target.Host)
+			keys.hostsWithoutKey = append(keys.hostsWithoutKey, target.Host)
 		case len(committed) == 0:
-			keys.text += strings.Join(trusted, "")
+			keys.fileContent += strings.Join(trusted, "")
 		case len(trusted) > 0 && !slices.ContainsFunc(trusted, isCommitted):
-			keys.changed = append(keys.changed, name)
+			keys.hostsWithChangedKey = append(keys.hostsWithChangedKey, name)
 		}
 	}
 	return keys, ctx.Err()

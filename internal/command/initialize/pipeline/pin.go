@@ -23,21 +23,21 @@ const pinFile = "requeen.pin"
 const downloadTimeout = 10 * time.Minute
 
 var (
-	pinLine   = regexp.MustCompile(`(?m)^[0-9a-f]{64} +\S+`)
-	isRelease = regexp.MustCompile(`^\d+\.\d+\.\d+(-[a-z]+\.?\d*)?$`).MatchString
+	pinLinePattern   = regexp.MustCompile(`(?m)^[0-9a-f]{64} +\S+`)
+	isReleaseVersion = regexp.MustCompile(`^\d+\.\d+\.\d+(-[a-z]+\.?\d*)?$`).MatchString
 )
 
 // releaseURL returns the URL of a version's linux/amd64 archive, or "" if the version is not a release.
 func releaseURL(version string) string {
-	if !isRelease(version) {
+	if !isReleaseVersion(version) {
 		return ""
 	}
 	const format = "https://github.com/requeen/requeen/releases/download/v%[1]s/requeen_%[1]s_linux_amd64.tar.gz"
 	return fmt.Sprintf(format, version)
 }
 
-// pinOf downloads an archive, and returns the line of pinFile that selects it.
-func pinOf(ctx context.Context, address string) (string, error) {
+// downloadAndPin downloads an archive, and returns the line of pinFile that selects it.
+func downloadAndPin(ctx context.Context, address string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
 	u, err := url.Parse(address)
@@ -50,7 +50,7 @@ func pinOf(ctx context.Context, address string) (string, error) {
 	}
 	defer func() { _ = body.Close() }()
 	sum := sha256.New()
-	if err := findBinary(io.TeeReader(body, sum)); err != nil {
+	if err := checkArchiveHasBinary(io.TeeReader(body, sum)); err != nil {
 		return "", fmt.Errorf("%s is not a .tar.gz archive with the file DIRECTORY/requeen: %w", u, err)
 	}
 	if _, err := io.Copy(sum, body); err != nil {
@@ -82,8 +82,8 @@ func openURL(ctx context.Context, u *url.URL) (io.ReadCloser, error) {
 	return response.Body, nil
 }
 
-// findBinary returns an error unless a .tar.gz archive has the file requeen in a top-level directory.
-func findBinary(archive io.Reader) error {
+// checkArchiveHasBinary returns an error unless a .tar.gz archive has the file requeen in a top-level directory.
+func checkArchiveHasBinary(archive io.Reader) error {
 	unzipped, err := gzip.NewReader(archive)
 	if err != nil {
 		return err

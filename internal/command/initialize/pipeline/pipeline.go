@@ -37,8 +37,8 @@ type Options struct {
 // Setup writes the CI files for one configuration.
 type Setup struct {
 	options Options
-	// root is the root directory of the Git repository.
-	root     string
+	// gitRoot is the root directory of the Git repository.
+	gitRoot  string
 	workflow workflow
 	// pin is the line for pinFile, or "" if no archive is known.
 	pin    string
@@ -68,8 +68,8 @@ func Prepare(ctx context.Context, o Options) (*Setup, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Setup{options: o, root: gitRoot(dir)}
-	if dir, err = filepath.Rel(s.root, dir); err != nil {
+	s := &Setup{options: o, gitRoot: gitRoot(dir)}
+	if dir, err = filepath.Rel(s.gitRoot, dir); err != nil {
 		return nil, err
 	}
 	if !isPlainPath(dir) {
@@ -78,18 +78,18 @@ func Prepare(ctx context.Context, o Options) (*Setup, error) {
 			Detail: "Nothing was written.", Remedy: "use only letters, digits, dots, hyphens and underscores in its name",
 		}
 	}
-	s.workflow = workflow{Forge: o.Forge, Dir: dir, Branch: defaultBranch(ctx, s.root)}
-	pinned, err := readOptional(filepath.Join(s.root, pinFile))
+	s.workflow = workflow{Forge: o.Forge, Dir: dir, Branch: defaultBranch(ctx, s.gitRoot)}
+	pinned, err := readFileOrEmpty(filepath.Join(s.gitRoot, pinFile))
 	if err != nil {
 		return nil, err
 	}
-	if s.pin = pinLine.FindString(pinned); s.pin == "" {
+	if s.pin = pinLinePattern.FindString(pinned); s.pin == "" {
 		o.Archive = cmp.Or(o.Archive, releaseURL(o.Version))
 	}
 	if o.Archive == "" {
 		return s, nil
 	}
-	if s.pin, err = pinOf(ctx, o.Archive); err != nil {
+	if s.pin, err = downloadAndPin(ctx, o.Archive); err != nil {
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "Can't compute the checksum of the archive for CI",
 			Detail: "Nothing was written: " + err.Error() + ".",
 			Remedy: "name a release's archive, or one from make package: -ci-archive URL"}
@@ -99,13 +99,15 @@ func Prepare(ctx context.Context, o Options) (*Setup, error) {
 
 // Write writes the CI files. It changes neither an existing workflow nor the host keys that are already committed.
 func (s *Setup) Write(ctx context.Context, cfg *schema.Config) (Result, error) {
-	s.workflow.Secrets = secretsOf(cfg, s.options.Forge)
+	s.workflow.Secrets = requiredSecrets(cfg, s.options.Forge)
 	keysFile := filepath.Join(s.workflow.Dir, knownHostsFile)
-	keys, err := collectHostKeys(ctx, sshTargets(cfg), filepath.Join(s.root, keysFile))
+	keys, err := collectHostKeys(ctx, sshTargets(cfg), filepath.Join(s.gitRoot, keysFile))
 	if err != nil {
 		return Result{}, err
 	}
-	if err := errors.Join(s.writeWorkflow(), s.writeInclude(), s.writePin(), s.write(keysFile, keys.text)); err != nil {
+	err = errors.Join(s.writeWorkflow(), s.writeGitLabInclude(), s.writePin(),
+		s.writeFileIfChanged(keysFile, keys.fileContent))
+	if err != nil {
 		return Result{}, err
 	}
 	s.addHostKeySteps(keys, keysFile)
@@ -123,14 +125,14 @@ func (s *Setup) Write(ctx context.Context, cfg *schema.Config) (Result, error) {
 // writeWorkflow creates the workflow. If the file exists, it adds instructions for whatever the file lacks.
 func (s *Setup) writeWorkflow() error {
 	path := s.workflow.path()
-	existing, err := readOptional(filepath.Join(s.root, path))
+	existing, err := readFileOrEmpty(filepath.Join(s.gitRoot, path))
 	switch {
 	case err != nil:
 		return err
 	case existing == "":
-		return s.write(path, s.workflow.render())
-	case !strings.Contains(existing, " "+s.workflow.Command()):
-		s.addStep("%s exists, and does not run requeen ci. Delete it, then: %s", path, s.command())
+		return s.writeFileIfChanged(path, s.workflow.render())
+	case !strings.Contains(existing, " "+s.workflow.requeenArguments()):
+		s.addStep("%s exists, and does not run requeen ci. Delete it, then: %s", path, s.initCommand())
 	case s.options.Forge == GitLab: // GitLab passes all variables to every job, so no secret can be missing.
 		if !strings.Contains(existing, "auto_cancel") {
 			s.addStep("GitLab may cancel a merge job that waits for the runner. Add this line to %s:\n"+
@@ -147,20 +149,20 @@ func (s *Setup) writeWorkflow() error {
 	return nil
 }
 
-// writeInclude creates the .gitlab-ci.yml that includes the workflow. If that file exists, it may have other jobs, so
-// the user gets an instruction instead.
-func (s *Setup) writeInclude() error {
+// writeGitLabInclude creates the .gitlab-ci.yml that includes the workflow. If that file exists, it may have other
+// jobs, so the user gets an instruction instead.
+func (s *Setup) writeGitLabInclude() error {
 	const file = ".gitlab-ci.yml"
 	if s.options.Forge != GitLab {
 		return nil
 	}
 	const pattern = ".gitlab/requeen*.yml"
-	existing, err := readOptional(filepath.Join(s.root, file))
+	existing, err := readFileOrEmpty(filepath.Join(s.gitRoot, file))
 	switch {
 	case err != nil:
 		return err
 	case existing == "":
-		return s.write(file, "include: "+pattern+"\n")
+		return s.writeFileIfChanged(file, "include: "+pattern+"\n")
 	case !strings.Contains(existing, pattern) && !strings.Contains(existing, s.workflow.path()):
 		s.addStep("add this to %s, whose stages must contain test: include: %s", file, pattern)
 	}
@@ -170,16 +172,16 @@ func (s *Setup) writeInclude() error {
 func (s *Setup) writePin() error {
 	if s.pin == "" {
 		s.addStep("this requeen is not a release, so jobs have nothing to install yet. Build an archive with make package,\n"+
-			"put it where the runner can read it, then: %s -ci-archive URL", s.command())
+			"put it where the runner can read it, then: %s -ci-archive URL", s.initCommand())
 		return nil
 	}
-	return s.write(pinFile, s.pin+"\n")
+	return s.writeFileIfChanged(pinFile, s.pin+"\n")
 }
 
-// write stores text in a file of the Git repository, and records the file as written. It skips a file that already has
-// this text.
-func (s *Setup) write(name, text string) error {
-	path := filepath.Join(s.root, name)
+// writeFileIfChanged stores text in a file of the Git repository, and records the file as written. It skips a file that
+// already has this text.
+func (s *Setup) writeFileIfChanged(name, text string) error {
+	path := filepath.Join(s.gitRoot, name)
 	if existing, err := os.ReadFile(path); err == nil && string(existing) == text {
 		return nil
 	}
@@ -190,8 +192,8 @@ func (s *Setup) write(name, text string) error {
 	return atomicfile.WriteMode(path, []byte(text), 0o644)
 }
 
-// command returns the command that repeats this setup from the root of the Git repository.
-func (s *Setup) command() string {
+// initCommand returns the command that repeats this setup from the root of the Git repository.
+func (s *Setup) initCommand() string {
 	command := "requeen init -ci=" + s.options.Forge
 	if s.workflow.Dir != "." {
 		command += " -out " + words.Argument(s.workflow.Dir)
@@ -199,8 +201,8 @@ func (s *Setup) command() string {
 	return command
 }
 
-// readOptional returns the content of a file, or "" if the file does not exist.
-func readOptional(path string) (string, error) {
+// readFileOrEmpty returns the content of a file, or "" if the file does not exist.
+func readFileOrEmpty(path string) (string, error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil

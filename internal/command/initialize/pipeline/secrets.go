@@ -11,11 +11,11 @@ import (
 )
 
 // secret is an environment variable of the job whose value the forge stores. Content describes that value for the user.
-type secret struct{ Name, Content string }
+type secret struct{ Name, Description string }
 
-// unlockKeyVariable matches the name of the variable from which the configuration reads the swarm's unlock key.
+// unlockKeyVariablePattern matches the name of the variable from which the configuration reads the swarm's unlock key.
 // schema.Outside.Environment omits that variable, because only recoveries need it.
-var unlockKeyVariable = regexp.MustCompile(`(?m)^\s*unlock_key\s*=.*\benv\("(\w+)"\)`)
+var unlockKeyVariablePattern = regexp.MustCompile(`(?m)^\s*unlock_key\s*=.*\benv\("(\w+)"\)`)
 
 // StorageVariables returns the environment variables that configure access to the backup repository at url: the usual
 // credentials, and the optional settings. Both are nil for a storage that has no such variables.
@@ -31,8 +31,8 @@ func StorageVariables(url string) (usual, others []string) {
 	return nil, nil
 }
 
-// secretsOf returns the secrets that a job needs to plan and apply the configuration, and to restore its backups.
-func secretsOf(cfg *schema.Config, forge string) (list []secret) {
+// requiredSecrets returns the secrets that a job needs to plan and apply the configuration, and to restore its backups.
+func requiredSecrets(cfg *schema.Config, forge string) (list []secret) {
 	add := func(content string, names ...string) {
 		for _, name := range names {
 			if !slices.ContainsFunc(list, func(s secret) bool { return s.Name == name }) {
@@ -53,7 +53,7 @@ func secretsOf(cfg *schema.Config, forge string) (list []secret) {
 		add("for the repository "+r.Name, append(usual, others...)...)
 	}
 	for _, file := range cfg.Files {
-		if found := unlockKeyVariable.FindSubmatch(file.Bytes); found != nil {
+		if found := unlockKeyVariablePattern.FindSubmatch(file.Bytes); found != nil {
 			add("the swarm's unlock key", string(found[1]))
 		}
 	}

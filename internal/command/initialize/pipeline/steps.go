@@ -14,18 +14,19 @@ func (s *Setup) addStep(format string, args ...any) {
 }
 
 func (s *Setup) addHostKeySteps(keys hostKeys, file string) {
-	if len(keys.missing) > 0 {
+	if len(keys.hostsWithoutKey) > 0 {
 		s.addStep("your ssh knows no host key of %s, so jobs can't connect there.\n"+
-			"Log in once with ssh and check the fingerprint, then: %s", words.List(keys.missing), s.command())
+			"Log in once with ssh and check the fingerprint, then: %s", words.List(keys.hostsWithoutKey), s.initCommand())
 	}
-	if len(keys.changed) > 0 {
+	if len(keys.hostsWithChangedKey) > 0 {
 		s.addStep("your ssh knows another host key of %s than %s has.\n"+
-			"If a host was reinstalled, delete its lines in that file, then: %s", words.List(keys.changed), file, s.command())
+			"If a host was reinstalled, delete its lines in that file, then: %s",
+			words.List(keys.hostsWithChangedKey), file, s.initCommand())
 	}
-	if len(keys.notPortable) > 0 {
+	if len(keys.hostsNeedingUserConfig) > 0 {
 		s.addStep("your ssh settings supply the user, address, port or jump host of %s.\n"+
 			"Write USER@ADDRESS:PORT in the configuration, or put those settings in the runner's ~/.ssh/config",
-			words.List(keys.notPortable))
+			words.List(keys.hostsNeedingUserConfig))
 	}
 }
 
@@ -57,7 +58,7 @@ func (s *Setup) addRunnerSteps(cfg *schema.Config) {
 		if r.SignKeyFile != "" {
 			s.addStep("copy the signing key to the runner, at %s", r.SignKeyFile)
 		}
-		if contains(s.root, r.Identity) {
+		if isWithinDirectory(s.gitRoot, r.Identity) {
 			s.addStep("add %s to .gitignore: it decrypts all backups", r.Identity)
 		}
 	}
@@ -89,7 +90,7 @@ func (s *Setup) addForgeSteps() {
 			"Wait for that job before you merge again."
 	}
 	for _, secret := range s.workflow.Secrets {
-		secrets += fmt.Sprintf("\n  %-22s %s", secret.Name, secret.Content)
+		secrets += fmt.Sprintf("\n  %-22s %s", secret.Name, secret.Description)
 	}
 	s.addStep("%s", secrets)
 	s.addStep("if nobody else reviews your changes, write -approval=merge in %s", s.workflow.path())

@@ -29,20 +29,21 @@ var (
 )
 
 const (
-	// isNoFork is the workflow expression that is false for a pull request from a fork. It is true for events without a
-	// pull request, because both sides are then null.
-	isNoFork = "github.event.pull_request.head.repo.id == github.event.pull_request.base.repo.id"
+	// notForkExpression is the workflow expression that is false for a pull request from a fork. It is true for events
+	// without a pull request, because both sides are then null.
+	notForkExpression = "github.event.pull_request.head.repo.id == github.event.pull_request.base.repo.id"
 	// runnerByOrigin selects another runner for forks. Gitea sends a job to a runner before it evaluates "if", so
 	// runs-on has to decide.
 	runnerByOrigin = "    # A fork's pull request gets another runner and no secrets, and is only validated.\n" +
-		"    runs-on: ${{ " + isNoFork + " && 'swarm' || '%s' }}"
-	runnerWithoutForks = "    if: " + isNoFork + " # not for forks\n    runs-on: swarm"
+		"    runs-on: ${{ " + notForkExpression + " && 'swarm' || '%s' }}"
+	runnerWithoutForks = "    if: " + notForkExpression + " # not for forks\n    runs-on: swarm"
 
-	// currentMergeRef makes the rerun of a pull request's job check out GitHub's current test merge. By default, a rerun
-	// gets the merge commit of the first run, whose plan would undo later merges. Other events keep their own commit.
+	// currentMergeRef makes the rerun of a pull request's job check out GitHub's current test merge. By default, a
+	// rerun gets the merge commit of the first run, whose plan would undo later merges. Other events keep their own
+	// commit.
 	currentMergeRef = "${{ github.event_name == 'pull_request' && github.ref || '' }}"
 
-	manualRule = `    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "web"
+	gitLabManualJobRule = `    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "web"
       when: manual # start only the job of the swarm that the request is for
 `
 )
@@ -64,8 +65,8 @@ func (w workflow) Name() string {
 	return "requeen-" + strings.ReplaceAll(w.Dir, "/", "-")
 }
 
-// Command returns the arguments with which the job runs requeen.
-func (w workflow) Command() string {
+// requeenArguments returns the arguments with which the job runs requeen.
+func (w workflow) requeenArguments() string {
 	if w.Dir == "." {
 		return "ci"
 	}
@@ -100,14 +101,14 @@ func (w workflow) render() string {
 	case GitLab:
 		template = gitlabTemplate
 		if w.Dir != "." {
-			manual = manualRule
+			manual = gitLabManualJobRule
 		}
 	}
 	for _, s := range w.Secrets {
 		secrets += fmt.Sprintf("          %[1]s: ${{ secrets.%[1]s }}\n", s.Name)
 	}
 	return strings.NewReplacer(
-		"@NAME@", w.Name(), "@COMMAND@", w.Command(), "@BRANCH@", strconv.Quote(w.Branch), "@CHECKOUT@", checkout,
+		"@NAME@", w.Name(), "@COMMAND@", w.requeenArguments(), "@BRANCH@", strconv.Quote(w.Branch), "@CHECKOUT@", checkout,
 		"@CHECKOUT_INPUTS@", checkoutInputs, "@MERGE_QUEUE@\n", mergeQueue,
 		"@RUNNER@", runner, "@PERMISSIONS@\n", permissions, "@MANUAL@\n", manual, "@SECRETS@\n", secrets,
 	).Replace(template)

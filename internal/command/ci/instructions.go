@@ -7,22 +7,22 @@ import (
 
 const failingPlanWarning = "\n\n> [!CAUTION]\n> An apply of this plan would fail, so this job has failed."
 
-// warning returns the alert for the top of a comment if an apply of the plan would fail, and otherwise "".
-func (p *Plan) warning() string {
+// failureWarning returns the alert for the top of a comment if an apply of the plan would fail, and otherwise "".
+func (p *Plan) failureWarning() string {
 	if p.Outcome.Fails() {
 		return failingPlanWarning
 	}
 	return ""
 }
 
-// check returns ErrFailed if an apply of the plan would fail, which also fails the pull request's job.
-func (p *Plan) check() error { return Result{Failed: p.Outcome.Fails()}.Err() }
+// expectedFailure returns ErrFailed if an apply of the plan would fail, which also fails the pull request's job.
+func (p *Plan) expectedFailure() error { return Result{Failed: p.Outcome.Fails()}.Err() }
 
 // HowToApply returns the instructions at the end of a plan's comment.
 func HowToApply(request Request, effects review.Effects, expected outcome.Result, mergeApproves bool) string {
 	needsApproval := needsApproval(request, effects)
 	if expected.Fails() {
-		return despiteFailure(needsApproval, mergeApproves)
+		return failingPlanInstructions(needsApproval, mergeApproves)
 	}
 	const then = " requeen then plans again, and applies these effects or nothing."
 	switch {
@@ -34,9 +34,9 @@ func HowToApply(request Request, effects review.Effects, expected outcome.Result
 	return "Approve this commit now that the plan is shown, and merge it." + then
 }
 
-// despiteFailure returns the instructions for a plan whose apply will fail. A pull request may still have to be merged,
-// since it can repair one of several failures, or have nothing to do with them.
-func despiteFailure(needsApproval, mergeApproves bool) string {
+// failingPlanInstructions returns the instructions for a plan whose apply will fail. A pull request may still have to
+// be merged, since it can repair one of several failures, or have nothing to do with them.
+func failingPlanInstructions(needsApproval, mergeApproves bool) string {
 	const fixFirst = "**Fix the failure first.** Follow the remedies above, then push the fix or rerun this job.\n\n" +
 		"If this pull request has not caused the failure and can't wait, for example because it repairs another one, "
 	const stillFails = " Later jobs fail until the rest is fixed. " +

@@ -15,9 +15,9 @@ import (
 // maxQueueTime is how long a scheduled job assumes that the job of a merge is still waiting or running.
 const maxQueueTime = time.Hour
 
-func (r *Runner) checkOnSchedule(ctx context.Context) error {
+func (r *Runner) runScheduledCheck(ctx context.Context) error {
 	result := r.Cluster.Check(ctx)
-	return cmp.Or(r.checkEarlierRequests(ctx, mergedAt(r.Forge.ServerTime().Add(-maxQueueTime))), result.Err())
+	return cmp.Or(r.checkEarlierRequests(ctx, placeholderMergedAt(r.Forge.ServerTime().Add(-maxQueueTime))), result.Err())
 }
 
 // checkEarlierRequests fails if a request that was merged before pull has no result, for example because its job was
@@ -68,10 +68,10 @@ func (r *Runner) findUnfinishedRequests(ctx context.Context, pull forge.PullRequ
 // describeUnfinishedRequest returns an error message if the merged pull request of a comment has a request without a
 // result, and otherwise "".
 func (r *Runner) describeUnfinishedRequest(ctx context.Context, c *comment) (string, error) {
-	if c.claimedStatus().isConcluded() {
+	if c.claimedStatus().hasMergeResult() {
 		return "", nil
 	}
-	files, err := r.requestFiles(ctx, c.number)
+	files, err := r.findRequestFiles(ctx, c.pullNumber)
 	if err != nil {
 		return "", err
 	}
@@ -79,12 +79,12 @@ func (r *Runner) describeUnfinishedRequest(ctx context.Context, c *comment) (str
 	if err == nil && len(request) == 0 {
 		return "", nil
 	}
-	if c.claimedStatus().hasStarted() {
+	if c.claimedStatus().hasApplyStarted() {
 		return fmt.Sprintf("The request of pull request %d has started, and may have finished: %s\n"+
 			"To repeat it could overwrite newer data. To finish what is left, run the workflow manually with %s.",
-			c.number, request, cmp.Or(request.continuation().String(), "an empty request")), nil
+			c.pullNumber, request, cmp.Or(request.continuation().String(), "an empty request")), nil
 	}
 	return fmt.Sprintf("Pull request %d was merged, but no job has finished its request: %s\n"+
 		"To apply it, run the workflow manually with that request. To withdraw it, delete %q.",
-		c.number, request, path.Join(r.Directory, files[0])), nil
+		c.pullNumber, request, path.Join(r.Directory, files[0])), nil
 }
