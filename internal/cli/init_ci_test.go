@@ -101,14 +101,14 @@ func TestInitCICopiesOnlyTrustedHostKeys(t *testing.T) {
 		ssh-keygen -H -f trusted
 		echo "@cert-authority 10.0.0.2* $(cat a.pub)" >>trusted
 		printf 'Host 10.0.0.12\n Port 2222\n ProxyJump ops@bastion\n' >>ssh_config`)
-	c.init("-out prod -ci=gitea", 0, "no host key of 10.0.0.31 and 10.0.0.13,", "jump host of 10.0.0.12.")
+	c.init("-out prod -ci=gitea", 0, "no host key for 10.0.0.31 and 10.0.0.13,", "jump host of 10.0.0.12.")
 	const want = "10.0.0.11\n[10.0.0.12]:2222\n@cert-authority 10.0.0.21\nbastion\n"
 	if have := c.sh("sed -n 's/ ssh-ed25519.*//p' prod/known_hosts"); have != want {
 		t.Errorf("known_hosts has:\n%s", have)
 	}
 	before := c.sh("cat prod/known_hosts")
 	c.sh(`echo "10.0.0.11,10.0.0.13 $(cat b.pub)" >trusted`)
-	c.init("-out prod -ci=gitea", 0, "no host key of 10.0.0.31,", "another host key of 10.0.0.11 ")
+	c.init("-out prod -ci=gitea", 0, "no host key for 10.0.0.31,", "different host key for 10.0.0.11 ")
 	if have := c.sh("cat prod/known_hosts"); have != before+"10.0.0.13 "+c.sh("cut -d' ' -f1,2 b.pub") {
 		t.Errorf("the second run has not added just the new host:\n%s", have)
 	}

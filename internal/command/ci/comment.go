@@ -140,7 +140,7 @@ func (r *Runner) reportResult(ctx context.Context, c *comment, s status, message
 		err = r.writeComment(ctx, c, s, message)
 	}
 	if err != nil {
-		r.logf("The comment on pull request %d could not be updated. It should say: %s", c.pullNumber, statusHeadlines[s])
+		r.logf("The comment on pull request %d could not be updated. Its result is: %s", c.pullNumber, statusHeadlines[s])
 	}
 	return err
 }

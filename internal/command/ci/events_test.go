@@ -84,7 +84,7 @@ func TestOldRequestsAndDueBackupsNeedNoApproval(t *testing.T) {
 		p := w.openRestore()
 		p.Added, p.Renamed = []string{"README.md"}, []string{"prod/requests/shop.txt"}
 		w.succeeds(forge.PullRequestEvent, p)
-		w.wantComment(p, "no new request", "requests/shop.txt")
+		w.wantComment(p, "not a new request", "requests/shop.txt")
 		w.Merge(p)
 		w.check.Failed = true
 		w.fails(forge.PushEvent, p, "")

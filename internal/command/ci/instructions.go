@@ -27,9 +27,9 @@ func HowToApply(request Request, effects review.Effects, expected outcome.Result
 	const then = " requeen then plans again, and applies these effects or nothing."
 	switch {
 	case !needsApproval:
-		return "Merge it. This plan needs no approval."
+		return "Merge this pull request. Its plan needs no approval."
 	case mergeApproves:
-		return "Merge it." + then
+		return "Merge this pull request." + then
 	}
 	return "Approve this commit now that the plan is shown, and merge it." + then
 }
@@ -38,8 +38,9 @@ func HowToApply(request Request, effects review.Effects, expected outcome.Result
 // be merged, since it can repair one of several failures, or have nothing to do with them.
 func failingPlanInstructions(needsApproval, mergeApproves bool) string {
 	const fixFirst = "**Fix the failure first.** Follow the remedies above, then push the fix or rerun this job.\n\n" +
-		"If this pull request has not caused the failure and can't wait, for example because it repairs another one, "
-	const stillFails = " Later jobs fail until the rest is fixed. " +
+		"If this pull request has not caused the failure and can't wait, for example " +
+		"because it repairs another failure, "
+	const stillFails = " Later jobs fail until the remaining problems are fixed. " +
 		"If your branch rules require this check, an administrator has to override it."
 	switch {
 	case !needsApproval:

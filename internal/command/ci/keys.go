@@ -81,8 +81,8 @@ Include %q
 func (s Secrets) Write(directory, knownHosts, runnerConfig string) (KeyFiles, error) {
 	hostKeys, err := os.ReadFile(knownHosts)
 	if err != nil {
-		return KeyFiles{}, newDiagnostic("The keys of the hosts can't be read", err.Error()+".",
-			"commit the file known_hosts beside the configuration. To write it: requeen init -ci=FORGE")
+		return KeyFiles{}, newDiagnostic("The file with the SSH host keys can't be read", err.Error()+".",
+			"commit the file known_hosts next to the configuration. To generate it: requeen init -ci=FORGE")
 	}
 	include := "~/.ssh/config"
 	if runnerConfig != "" {

@@ -134,7 +134,7 @@ func (r *Runner) runManually(ctx context.Context) error {
 	case slices.Contains(notes, note):
 		reason = "An earlier run has already used this digest."
 	case !given.covers(r.computeDigest(request, p.Effects, given.plannedAt)):
-		reason = "The digest is for another commit, another request, or other effects than those above."
+		reason = "The digest is for another commit, another request, or other effects than this plan has."
 	case p.Lifetime > 0 && r.Now().After(given.plannedAt.Add(p.Lifetime)):
 		reason = "The plan of this digest has expired."
 	}
@@ -190,8 +190,8 @@ func (r *Runner) applyManually(ctx context.Context, waiting []waitingMerge, revi
 			outcome, message = statusApplyFailed, "A manual run of commit "+r.Job.Commit+" has failed."
 		} else if merge.isContinued {
 			outcome = statusNotRepeated
-			message += " It has not repeated the request. The earlier job may have ended before it changed anything, " +
-				"so check the applications and their data."
+			message += " That run has not repeated the request. " +
+				"The earlier job may have ended before it changed anything, so check the applications and their data."
 			r.logf("Pull request %d: %s", merge.comment.pullNumber, message)
 		}
 		unreported = cmp.Or(unreported, r.reportResult(ctx, merge.comment, outcome, message+log))

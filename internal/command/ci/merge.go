@@ -36,7 +36,7 @@ func (r *Runner) checkDirectPush(ctx context.Context) error {
 		}
 		return result.Err()
 	}
-	r.logf("\nThis commit came through no pull request, so nobody has approved its plan. %s", nothingChangedMessage)
+	r.logf("\nThis commit belongs to no pull request, so nobody has approved its plan. %s", nothingChangedMessage)
 	r.logf("%s", r.manualRunInstructions(nil, p))
 	return ErrFailed
 }
@@ -87,7 +87,8 @@ func (r *Runner) applyMerge(ctx context.Context, pull forge.PullRequest) error {
 		return r.applyMerge(ctx, pull)
 	}
 	if p == nil {
-		return r.reportRefusal(ctx, c, "The plan has failed. Fix the cause, and rerun the job."+failureLog(result.Output))
+		return r.reportRefusal(ctx, c,
+			"Planning has failed. Rerun the job once the error below is resolved."+failureLog(result.Output))
 	}
 	unfinished, err := r.findUnfinishedRequests(ctx, pull)
 	if err != nil {
@@ -159,7 +160,7 @@ func (r *Runner) concludeWithoutApproval(ctx context.Context, m plannedMerge) er
 	if result.Failed {
 		return r.reportRefusal(ctx, m.comment, "The swarm has a problem."+failureLog(result.Output))
 	}
-	const message = "The merge changes nothing in the swarm. Backups that are due are left to the schedule."
+	const message = "The merge changes nothing in the swarm. The schedule will make any backups that are due."
 	r.logf(message)
 	return r.reportResult(ctx, m.comment, statusApplied, message)
 }
@@ -174,8 +175,8 @@ func (r *Runner) reportRefusal(ctx context.Context, c *comment, message string) 
 	return cmp.Or(r.reportResult(ctx, c, next, "The last job has changed nothing. "+message), ErrFailed)
 }
 
-const applyingMessage = "If no job is running, it was stopped before it could report: " +
-	"rerun the merge's job to see what is left."
+const applyingMessage = "If no job is running, the job was killed before it could report its result. " +
+	"Rerun the merge's job to see the remaining steps."
 
 func (r *Runner) applyAndReport(ctx context.Context, m plannedMerge, approved review.Effects) error {
 	m.comment.OmitsConfiguration = m.plan.OmitsConfiguration
@@ -185,7 +186,7 @@ func (r *Runner) applyAndReport(ctx context.Context, m plannedMerge, approved re
 	result := r.Cluster.Apply(ctx, approved)
 	next, message := statusApplied, foldedBlock("Log", result.Output)
 	if result.Failed {
-		next, message = statusApplyFailed, "Rerun the job to see what is left."+failureLog(result.Output)
+		next, message = statusApplyFailed, "Rerun the job to see the remaining steps."+failureLog(result.Output)
 	}
 	err := cmp.Or(r.reportResult(ctx, m.comment, next, message),
 		r.reportToEarlierMerges(ctx, m.earlier, m.pull.Number, next), result.Err())

@@ -70,7 +70,7 @@ func (r *Runner) fetchCurrentPullRequest(ctx context.Context) (pull forge.PullRe
 	}
 	isCurrent = pull.IsOpen && pull.Head == r.Job.Commit
 	if !isCurrent {
-		r.logf("The pull request is closed or has a newer commit, so this job leaves its comment as it is.")
+		r.logf("The pull request is closed or has a newer commit, so this job does not update the comment.")
 	}
 	return pull, isCurrent, nil
 }

@@ -103,7 +103,7 @@ func (r *Runner) findRequestFiles(ctx context.Context, number int64) ([]string, 
 
 // renamedRequestMessage explains why a renamed request file is ignored. Git also shows a new request as a rename if the
 // pull request deletes an old one with the same text.
-const renamedRequestMessage = "**A renamed file is no new request.** To run its flags again, add a comment line to it:"
+const renamedRequestMessage = "**A renamed file is not a new request.** To run its flags again, add a comment line to it:"
 
 func isOnlyRenamed(file forge.ChangedFile) bool {
 	return !file.HasNewContent && file.PreviousPath != ""
@@ -138,7 +138,7 @@ func (r *Runner) readRequest(files []string) (Request, error) {
 		return nil, nil
 	}
 	if len(files) > 1 {
-		return nil, fmt.Errorf("a pull request can have one request, but this one has %s", words.List(files))
+		return nil, fmt.Errorf("a pull request can have only one request, but this one has %s", words.List(files))
 	}
 	if info, err := fs.Lstat(r.Files, files[0]); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", files[0])

@@ -81,10 +81,11 @@ func (r *Runner) describeUnfinishedRequest(ctx context.Context, c *comment) (str
 	}
 	if c.claimedStatus().hasApplyStarted() {
 		return fmt.Sprintf("The request of pull request %d has started, and may have finished: %s\n"+
-			"To repeat it could overwrite newer data. To finish what is left, run the workflow manually with %s.",
+			"Repeating the request could overwrite newer data. "+
+			"To finish the remaining steps, run the workflow manually with %s.",
 			c.pullNumber, request, cmp.Or(request.continuation().String(), "an empty request")), nil
 	}
 	return fmt.Sprintf("Pull request %d was merged, but no job has finished its request: %s\n"+
-		"To apply it, run the workflow manually with that request. To withdraw it, delete %q.",
+		"To apply the request, run the workflow manually with those flags. To withdraw it, delete %q.",
 		c.pullNumber, request, path.Join(r.Directory, files[0])), nil
 }

@@ -53,7 +53,7 @@ func resolveSSHSettings(ctx context.Context, target schema.Target) (sshSettings,
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("can't read ssh's settings for %s: %w: %s",
+		return nil, fmt.Errorf("can't read the SSH settings for %s: %w: %s",
 			target.Host, err, strings.TrimSpace(stderr.String()))
 	}
 	settings := sshSettings{}

@@ -77,7 +77,7 @@ func openURL(ctx context.Context, u *url.URL) (io.ReadCloser, error) {
 	}
 	if response.StatusCode != http.StatusOK {
 		_ = response.Body.Close()
-		return nil, fmt.Errorf("%s answers %s", u, response.Status)
+		return nil, fmt.Errorf("%s returned %s", u, response.Status)
 	}
 	return response.Body, nil
 }

@@ -92,7 +92,7 @@ func Prepare(ctx context.Context, o Options) (*Setup, error) {
 	if s.pin, err = downloadAndPin(ctx, o.Archive); err != nil {
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "Can't compute the checksum of the archive for CI",
 			Detail: "Nothing was written: " + err.Error() + ".",
-			Remedy: "name a release's archive, or one from make package: -ci-archive URL"}
+			Remedy: "pass the URL of a release's archive, or of one from make package: -ci-archive URL"}
 	}
 	return s, nil
 }
@@ -171,8 +171,8 @@ func (s *Setup) writeGitLabInclude() error {
 
 func (s *Setup) writePin() error {
 	if s.pin == "" {
-		s.addStep("this requeen is not a release, so jobs have nothing to install yet. Build an archive with make package,\n"+
-			"put it where the runner can read it, then: %s -ci-archive URL", s.initCommand())
+		s.addStep("this build of requeen is not a release, so jobs have no archive to install yet.\n"+
+			"Build one with make package, put it where the runner can read it, then: %s -ci-archive URL", s.initCommand())
 		return nil
 	}
 	return s.writeFileIfChanged(pinFile, s.pin+"\n")

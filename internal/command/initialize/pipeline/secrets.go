@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -43,29 +44,29 @@ func requiredSecrets(cfg *schema.Config, forge string) (list []secret) {
 	if forge == GitLab {
 		add("an access token with the role Reporter and the scope api", "REQUEEN_CI_TOKEN")
 	}
-	add("a private ssh key, without a passphrase, that can log in to every host", "REQUEEN_SSH_KEY")
+	add("a private SSH key, without a passphrase, that can log in to every host", "REQUEEN_SSH_KEY")
 	for _, r := range cfg.Repositories {
 		if !r.Plaintext {
 			add("the contents of "+cmp.Or(r.Identity, "the identity file"), "REQUEEN_IDENTITY")
 		}
 		usual, others := StorageVariables(r.URL)
 		others = slices.DeleteFunc(others, func(name string) bool { return os.Getenv(name) == "" })
-		add("for the repository "+r.Name, append(usual, others...)...)
+		add(fmt.Sprintf("for repository %q", r.Name), append(usual, others...)...)
 	}
 	for _, file := range cfg.Files {
 		if found := unlockKeyVariablePattern.FindSubmatch(file.Bytes); found != nil {
 			add("the swarm's unlock key", string(found[1]))
 		}
 	}
-	add("the configuration reads it with env()", cfg.Outside.Environment...)
+	add("the value that the configuration reads with env()", cfg.Outside.Environment...)
 	for _, b := range cfg.Backups {
 		if b.Schedule != nil {
-			add("for the schedule of the backup "+b.Name, b.Schedule.Environment...)
+			add(fmt.Sprintf("for the schedule of backup %q", b.Name), b.Schedule.Environment...)
 		}
 	}
 	for _, variable := range slices.Sorted(slices.Values(os.Environ())) {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "RQ_VAR_") {
-			add("the value that it has in this shell", name)
+			add("the same value as in this shell", name)
 		}
 	}
 	return list

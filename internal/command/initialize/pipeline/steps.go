@@ -15,16 +15,16 @@ func (s *Setup) addStep(format string, args ...any) {
 
 func (s *Setup) addHostKeySteps(keys hostKeys, file string) {
 	if len(keys.hostsWithoutKey) > 0 {
-		s.addStep("your ssh knows no host key of %s, so jobs can't connect there.\n"+
+		s.addStep("your SSH client has no host key for %s, so jobs can't connect.\n"+
 			"Log in once with ssh and check the fingerprint, then: %s", words.List(keys.hostsWithoutKey), s.initCommand())
 	}
 	if len(keys.hostsWithChangedKey) > 0 {
-		s.addStep("your ssh knows another host key of %s than %s has.\n"+
+		s.addStep("your SSH client has a different host key for %s than %s.\n"+
 			"If a host was reinstalled, delete its lines in that file, then: %s",
 			words.List(keys.hostsWithChangedKey), file, s.initCommand())
 	}
 	if len(keys.hostsNeedingUserConfig) > 0 {
-		s.addStep("your ssh settings supply the user, address, port or jump host of %s.\n"+
+		s.addStep("your SSH settings supply the user, address, port or jump host of %s.\n"+
 			"Write USER@ADDRESS:PORT in the configuration, or put those settings in the runner's ~/.ssh/config",
 			words.List(keys.hostsNeedingUserConfig))
 	}
@@ -42,24 +42,24 @@ func (s *Setup) addRunnerSteps(cfg *schema.Config) {
 		label = "tag"
 	}
 	s.addStep("register a runner for this repository only, outside the swarm, with the %s swarm.\n"+
-		"It needs %s, and must reach the hosts and the backups", label, programs)
+		"The runner needs %s, and must reach the hosts and the backups", label, programs)
 	for _, n := range cfg.Nodes {
 		if n.Connection.Local {
-			s.addStep("the local connection of node %s would lead to the runner. "+
+			s.addStep("in a job, the local connection of node %s would connect to the runner itself.\n"+
 				`Replace it: connection { ssh = "USER@HOST" }`, n.Name)
 		}
 	}
 	for _, r := range cfg.Repositories {
 		if path, isDirectory := strings.CutPrefix(r.URL, "file://"); isDirectory {
-			s.addStep("mount the repository %s on the runner, at %s", r.Name, path)
+			s.addStep("mount repository %q on the runner, at %s", r.Name, path)
 		} else if usual, _ := StorageVariables(r.URL); usual == nil && !strings.HasPrefix(r.URL, "sftp:") {
-			s.addStep("give the runner's user the credentials for the repository %s", r.Name)
+			s.addStep("give the runner's user the credentials for repository %q", r.Name)
 		}
 		if r.SignKeyFile != "" {
 			s.addStep("copy the signing key to the runner, at %s", r.SignKeyFile)
 		}
 		if isWithinDirectory(s.gitRoot, r.Identity) {
-			s.addStep("add %s to .gitignore: it decrypts all backups", r.Identity)
+			s.addStep("add %s to .gitignore, because that key decrypts all backups", r.Identity)
 		}
 	}
 	for _, file := range cfg.Outside.Unneeded {
@@ -74,7 +74,7 @@ func (s *Setup) addForgeSteps() {
 	cancellation := ""
 	switch s.options.Forge {
 	case GitHub:
-		forks += "Keep the repository private, with workflows from forks turned off."
+		forks += "Keep the repository private, and turn off workflows from forks."
 	case GitLab:
 		secrets = "create these CI/CD variables, not protected, since merge requests need them.\n" +
 			"Give REQUEEN_SSH_KEY and REQUEEN_IDENTITY the type File and the visibility Visible.\n" +
