@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/requeen/requeen/internal/base/diag"
@@ -9,6 +10,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
+
+const defaultDataRoot = "/var/lib/docker"
 
 // fullestDiskSpace returns the free and total bytes of whichever file system has less free space: the one with Docker's
 // data root, or the one on which backups are staged.
@@ -28,15 +31,20 @@ func (j *judge) checkDiskSpace(n Node, h *state.Host) {
 	addShortage := func(remedy, format string, args ...any) {
 		j.find(NeedsHand, diag.NoRoom, n.Name, n.Name+" has only "+fmt.Sprintf(format, args...), remedy)
 	}
-	inRoot := state.WithAsideAdvice("Free some space on that node: a full disk can damage Docker's state.", h.SetAsides) +
-		" To see what uses it: docker system df"
+	// docker system df does not count the containers' logs, which are three levels below the data root.
+	root := words.Argument(cmp.Or(h.Engine.DataRoot, j.in.Config.Node(n.Name).Engine.DataRoot, defaultDataRoot))
+	freeRoot := state.WithAsideAdvice("Free some space on that node: a full disk can damage Docker's state.", h.SetAsides)
+	forBytes := fmt.Sprintf("%s To list the largest container logs, volumes and image layers, as root on %s: "+
+		"du -ahx -d 3 %s | sort -rh | head -20", freeRoot, n.Name, root)
+	forInodes := fmt.Sprintf("%s To list the directories with the most files, as root on %s: "+
+		"du --inodes -x -d 2 %s | sort -rn | head -20", freeRoot, n.Name, root)
 	isRootLow := isDataRootSpaceKnown(d) && (d.RootFreeBytes < least || cluster.LacksRootBytes(d))
 	if isRootLow {
-		addShortage(inRoot, "%s of %s free in Docker's data root (limit %s).", words.RoundSize(d.RootFreeBytes),
+		addShortage(forBytes, "%s of %s free in Docker's data root (limit %s).", words.RoundSize(d.RootFreeBytes),
 			words.RoundSize(d.RootTotalBytes), words.RoundSize(max(least, cluster.ExtraRoom)))
 	}
 	if cluster.LacksRootInodes(d) {
-		addShortage(inRoot, "%d of %d inodes free in Docker's data root.", d.RootFreeInodes, d.RootTotalInodes)
+		addShortage(forInodes, "%d of %d inodes free in Docker's data root.", d.RootFreeInodes, d.RootTotalInodes)
 	}
 	if n.Role != schema.RoleManager {
 		return
