@@ -22,6 +22,9 @@ type HostSchedule struct {
 	Damage string `json:"damage,omitempty"`
 	// Timer is systemd's word for the timer: "active" where it is enabled and runs.
 	Timer string `json:"timer,omitempty"`
+	// SkippedDay is the next date on which the timer would not run, because it was made for another time zone than the
+	// host has now. It is absent if there is no such date within a year, or if the host's zone can't be read.
+	SkippedDay string `json:"skipped_day,omitempty"`
 	// Rehearsal is why it does not count as rehearsed: "pending", "failed", "elsewhere" or "partial".
 	// It is empty once the rehearsal has passed.
 	Rehearsal string `json:"rehearsal,omitempty"`

@@ -145,7 +145,7 @@ func installSchedule(ctx context.Context, t *task) error {
 
 func isScheduled(ctx context.Context, t *task) (bool, string, error) {
 	s, err := t.installedSchedule(ctx)
-	isCurrent := s != nil && s.Declared == t.Step.Schedule.Declared && len(s.Stale) == 0 &&
+	isCurrent := s != nil && s.Declared == t.Step.Schedule.Declared && len(s.Stale) == 0 && s.SkippedDay == "" &&
 		hasHelpersFor(s, t.Step.Schedule.Helpers)
 	done := isCurrent && s.Sound() && s.Rehearsal == ""
 	return done, fmt.Sprintf("Installed the timer for backup %q on %s%s", t.Step.Schedule.Backup, t.Step.Node,

@@ -62,6 +62,11 @@ func (j *judge) schedule(node string, s state.HostSchedule) {
 	if !s.Sound() {
 		j.find(NeedsHand, "", node, fmt.Sprintf("The schedule of backup %q on %s is broken: %s.", s.Backup, node, cmp.Or(s.Damage, "its timer is "+cmp.Or(s.Timer, "not known"))), "To repair it: requeen apply")
 	}
+	if s.SkippedDay != "" {
+		text := fmt.Sprintf("The time zone of %s has changed, so the schedule of backup %q would not run on %s, "+
+			"when the clocks go forward.", node, s.Backup, s.SkippedDay)
+		j.find(Note, "", node, text, "To renew its timer: requeen apply")
+	}
 	if why := s.Unrehearsed(); why != "" {
 		j.find(NeedsHand, diag.ScheduleUnrehearsed, node, fmt.Sprintf("The schedule of backup %q on %s may not work: %s.", s.Backup, node, why), "To see what to fix: requeen apply")
 	}

@@ -19,7 +19,7 @@ func FuzzAnswers(f *testing.F) {
 		_ = parseRecoveries(lines)
 		_ = parseDataAsides(lines)
 		_ = parseDataRestores(lines)
-		_ = parseSchedules(lines)
+		_ = parseSchedules(lines, time.Now())
 		_ = parseChains(text)
 	})
 }

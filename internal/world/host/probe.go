@@ -209,7 +209,7 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 	f.Host.SetAsides = append(setAsides(asides), parseDataAsides(dataAsides)...)
 	f.Host.DataRestores, f.Host.CopiesAhead = parseDataRestores(dataRestores), copies
 	f.Host.Recoveries = parseRecoveries(recoveries)
-	f.Host.Schedules, f.Host.Access = parseSchedules(schedules), parseSSHAccess(text)
+	f.Host.Schedules, f.Host.Access = parseSchedules(schedules, after), parseSSHAccess(text)
 	f.Host.Protection = parseAppliedProtection(v["protection"])
 	f.Host.RecordCopy = v["state_record"]
 	f.Host.RunToken, _ = strconv.ParseUint(v["token"], 10, 64)

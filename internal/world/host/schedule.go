@@ -7,6 +7,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -200,13 +201,15 @@ func (h *Host) TakeSchedule(ctx context.Context, cluster, backup, machineID stri
 }
 
 // parseSchedules reads the lines of list_schedules.
-func parseSchedules(lines []string) []state.HostSchedule {
+func parseSchedules(lines []string, now time.Time) []state.HostSchedule {
 	var list []state.HostSchedule
+	var calendar []string // of the current schedule's timer
 	for _, line := range lines {
 		key, value, _ := strings.Cut(line, "=")
 		if key == "schedule" {
 			cluster, backup, _ := strings.Cut(value, ":")
 			list = append(list, state.HostSchedule{Cluster: cluster, Backup: backup})
+			calendar = nil
 			continue
 		}
 		if len(list) == 0 {
@@ -226,6 +229,12 @@ func parseSchedules(lines []string) []state.HostSchedule {
 			s.Damage = strings.TrimSpace(value)
 		case "timer":
 			s.Timer = value
+		case "calendar":
+			calendar = append(calendar, value)
+		case "host_zone":
+			if zone, err := decodeZone(value); err == nil {
+				s.SkippedDay = systemd.SkippedDay(calendar, zone, now)
+			}
 		case "service":
 			s.Running = value == "activating" || value == "active" || value == "deactivating"
 		case "helper":
@@ -254,12 +263,21 @@ func parseSchedules(lines []string) []state.HostSchedule {
 	return list
 }
 
+// decodeZone parses a time zone file that is encoded in base64.
+func decodeZone(encoded string) (*time.Location, error) {
+	data, err := base64.StdEncoding.DecodeString(encoded)
+	if err != nil {
+		return nil, err
+	}
+	return time.LoadLocationFromTZData("host", data)
+}
+
 // zone is the time zone of a schedule: its own, or the host's.
 func (h *Host) zone(ctx context.Context, name string) (*time.Location, error) {
 	if name != "" {
 		return time.LoadLocation(name)
 	}
-	data, err := h.Output(ctx, ssh.Command{Script: "[ ! -e /etc/localtime ] || cat /etc/localtime"})
+	data, err := h.Output(ctx, ssh.Command{Script: `file=${zone_file:-/etc/localtime}; [ ! -e "$file" ] || cat "$file"`})
 	if err != nil || data == "" {
 		return time.UTC, err
 	}

@@ -108,6 +108,36 @@ func TestScheduleIsPut(t *testing.T) {
 	}
 }
 
+func TestATimerIsOutdatedOnlyIfTheHostsNewZoneSkipsARun(t *testing.T) {
+	for name, c := range map[string]struct {
+		at, declared, before, after string
+		isSkipped                   bool
+	}{
+		"from UTC to Berlin":        {"02:30", "", "UTC", "Europe/Berlin", true},
+		"on Sundays":                {"Sat,Sun 02:30", "", "America/New_York", "Europe/Berlin", true},
+		"the same rules":            {"02:30", "", "Europe/Amsterdam", "Europe/Berlin", false},
+		"no clock change any more":  {"02:30", "", "Europe/Berlin", "UTC", false},
+		"a time that always exists": {"03:10", "", "UTC", "Europe/Berlin", false},
+		"a declared zone":           {"02:30", "UTC", "UTC", "Europe/Berlin", false},
+		"an unreadable zone":        {"02:30", "", "Europe/Berlin", "zone.tab", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, s := newScheduleHost(t), theSchedule()
+			f.host.Env = append(f.host.Env, "zone_file="+f.path("localtime"))
+			s.Units.At, s.Units.TimeZone = c.at, c.declared
+			write(t, f.path("localtime"), read(t, "/usr/share/zoneinfo/"+c.before), 0o644)
+			f.scheduled(s)
+			write(t, f.path("localtime"), read(t, "/usr/share/zoneinfo/"+c.after), 0o644)
+			if day := f.schedules()[0].SkippedDay; (day != "") != c.isSkipped {
+				t.Errorf("the skipped day is %q", day)
+			}
+			if c.isSkipped && f.scheduled(s).SkippedDay != "" {
+				t.Error("the renewed timer still skips a day")
+			}
+		})
+	}
+}
+
 // TestScheduleDamage: whatever is changed on the host is told.
 func TestScheduleDamage(t *testing.T) {
 	for name, spoil := range map[string]func(*fakeHost, string){

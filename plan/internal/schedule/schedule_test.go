@@ -33,6 +33,7 @@ func TestScheduleSettles(t *testing.T) {
 		"version":       func(s *state.HostSchedule) { s.Version = "0.0.9" },
 		"configuration": func(s *state.HostSchedule) { s.Declared = "other" },
 		"values":        func(s *state.HostSchedule) { s.Stale = []string{"UNLOCK_KEY"} },
+		"time zone":     func(s *state.HostSchedule) { s.SkippedDay = "2026-03-29" },
 		"cluster":       func(s *state.HostSchedule) { s.Cluster = "test" },
 	} {
 		spoil(settled())

@@ -67,6 +67,12 @@ list_schedules() {
 			line=$(head -c 4096 "$seen")
 			printf 'schedule.seen=%s\n' "${line%%"$newline"*}"
 		done
+		if [ -f "$r/files/unit.timer" ]; then
+			while IFS= read -r line; do
+				case $line in OnCalendar=*) printf 'schedule.calendar=%s\n' "${line#*=}" ;; esac
+			done <"$r/files/unit.timer"
+			line=$(base64 -w 0 "${zone_file:-/etc/localtime}" 2>/dev/null) && printf 'schedule.host_zone=%s\n' "$line"
+		fi
 		schedule_damage "$r" "$unit"
 		printf 'schedule.damage=%s\n' "${damage:+$damage }"
 		# shellcheck disable=SC2046

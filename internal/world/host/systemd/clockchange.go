@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -39,4 +40,28 @@ func PassedOver(at string, zone *time.Location, from time.Time) []string {
 		list = append(list, t.Add(time.Duration(minutes)*time.Minute-6*time.Hour).Format(time.DateTime))
 	}
 	return list
+}
+
+// SkippedDay returns the first date within a year on which a timer would not run, because the clocks of the host's zone
+// go forward over its time and the timer was made for another zone. calendar holds the timer's OnCalendar values. It
+// returns "" if there is no such date, or if the timer names its own zone.
+func SkippedDay(calendar []string, hostZone *time.Location, now time.Time) string {
+	if len(calendar) == 0 {
+		return ""
+	}
+	days, clock, _ := strings.Cut(calendar[0], "*-*-* ")
+	clock, usesHostZone := strings.CutSuffix(clock, ":00")
+	if !usesHostZone {
+		return ""
+	}
+	now = now.In(hostZone)
+	// The extra week is needed because the clocks change on a day of the week, not on a date.
+	first, last := now.Format(time.DateTime), now.AddDate(1, 0, 7).Format(time.DateTime)
+	for _, moment := range PassedOver(days+clock, hostZone, now) {
+		if first < moment && moment < last && !slices.Contains(calendar, moment) {
+			day, _, _ := strings.Cut(moment, " ")
+			return day
+		}
+	}
+	return ""
 }
