@@ -72,7 +72,8 @@ var kinds = []struct {
 
 // alive tells whether a host has answered that let nobody in, or ran nothing.
 func alive(err error) bool {
-	return errors.Is(err, ssh.ErrSlow) || errors.Is(err, ssh.ErrAuth) || errors.Is(err, ssh.ErrNothingRan) || errors.Is(err, ssh.ErrHostKeyChanged) || errors.Is(err, ssh.ErrHostKeyUnknown)
+	return errors.Is(err, ssh.ErrSlow) || errors.Is(err, ssh.ErrLoginLimit) ||
+		errors.Is(err, ssh.ErrAuth) || errors.Is(err, ssh.ErrNothingRan) || errors.Is(err, ssh.ErrHostKeyChanged) || errors.Is(err, ssh.ErrHostKeyUnknown)
 }
 
 // hostProblem is why a host could not be reached or looked at.

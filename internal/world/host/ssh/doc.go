@@ -3,7 +3,7 @@
 //
 // Each host has one multiplexed SSH connection. The connection's master is a child of this process, and its remote
 // command reads from a pipe that this process holds. However this process ends, the pipe closes and the connection ends
-// with it, so no connection is left to time out.
+// with it, so no connection is left to time out. If sshd allows too few sessions on it, a few more are opened and reused.
 //
 // The package never accepts a host key that is not already in ssh's known hosts.
 package ssh

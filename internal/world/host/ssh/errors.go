@@ -16,6 +16,8 @@ var (
 	ErrUnreachable = errors.New("host unreachable")
 	// ErrJump: the way to the host fails, so nothing is known of the host itself.
 	ErrJump = fmt.Errorf("%w: the jump host fails", ErrUnreachable)
+	// ErrLoginLimit: the host is connected, but gives neither another session nor another connection.
+	ErrLoginLimit = fmt.Errorf("%w: no further session or connection", ErrUnreachable)
 	// ErrHostKeyUnknown: ssh has no key on record for the host.
 	ErrHostKeyUnknown = errors.New("host key unknown")
 	// ErrHostKeyChanged: the host shows another key than the one on record. The

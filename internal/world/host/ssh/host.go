@@ -29,8 +29,8 @@ type Host struct {
 	mu       sync.Mutex
 	master   *master
 	opening  *opening
-	masters  int  // how many were opened; only the one who opens touches it
-	turned   bool // the last try was turned away, however often it was repeated; as masters
+	masters  atomic.Int64 // how many were opened
+	turned   bool         // the last try was turned away, however often it was repeated; only the one who opens touches it
 	forwards map[string]*forward
 	hostKey  string
 	dialling sync.Mutex // one at a time, ProbePort through ssh

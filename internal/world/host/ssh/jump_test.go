@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/requeen/requeen/internal/testing/sshdtest"
@@ -18,8 +19,9 @@ import (
 
 // server is a real sshd on loopback.
 type server struct {
-	dir      string
-	listener *net.TCPListener
+	dir         string
+	listener    *net.TCPListener
+	connections *atomic.Int64
 }
 
 func (s server) port() int { return s.listener.Addr().(*net.TCPAddr).Port }
@@ -44,11 +46,12 @@ func startServer(t *testing.T, config string) server {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = listener.Close() })
-	s := server{t.TempDir(), listener}
+	s := server{t.TempDir(), listener, new(atomic.Int64)}
 	shell(t, s.dir, newHostKey+"; ssh-keygen -q -t ed25519 -N '' -f user")
 	command, env := sshdtest.Command(t, s.dir, s.dir, config)
 	go func() {
 		for conn, err := listener.AcceptTCP(); err == nil; conn, err = listener.AcceptTCP() {
+			s.connections.Add(1)
 			file, _ := conn.File()
 			cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
 			cmd.Env, cmd.Stdin, cmd.Stdout = env, file, file

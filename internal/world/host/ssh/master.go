@@ -29,6 +29,8 @@ type master struct {
 	log     *readyLog
 	hostKey string
 	done    chan struct{} // closed when the process has ended
+
+	overflow *overflow // shared by a host's main connection and its extra ones
 }
 
 // readyWord is what the master's remote command prints, on both of its outputs:
@@ -178,14 +180,19 @@ func (h *Host) open(ctx context.Context) (*master, error) {
 
 // begin starts a master and waits until a session works over it. ssh itself waits for a host
 // that says nothing as long as patience, 0 for as long as for any.
-func (h *Host) begin(ctx context.Context, patience time.Duration) (_ *master, err error) {
+func (h *Host) begin(ctx context.Context, patience time.Duration) (*master, error) {
+	return h.startMaster(ctx, patience, &h.answers)
+}
+
+// startMaster is like begin, but records in answers whether the host has answered.
+func (h *Host) startMaster(ctx context.Context, patience time.Duration, answers *atomic.Bool) (_ *master, err error) {
 	call := runlog.Begin("host", h.target.Name, "ssh connects")
 	defer func() { call.End(err) }()
-	h.masters++
 	m := &master{
-		path: fmt.Sprintf("%s/%d.%d", h.pool.dir, h.index, h.masters),
-		log:  newReadyLog(&h.answers),
-		done: make(chan struct{}),
+		path:     fmt.Sprintf("%s/%d.%d", h.pool.dir, h.index, h.masters.Add(1)),
+		log:      newReadyLog(answers),
+		overflow: newOverflow(),
+		done:     make(chan struct{}),
 	}
 	_ = os.Remove(m.path)
 	args := append(h.cipherArgs(ctx), h.masterArgs(m.path, patience)...)

@@ -90,7 +90,7 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 	}
 	s, err := h.launch(ctx, m, c)
 	if err == nil && m != nil && s.refused() {
-		s, err = h.launch(ctx, nil, c)
+		s, err = h.launchBeyondLimit(ctx, m, c)
 	}
 	if err != nil {
 		release()
@@ -152,6 +152,9 @@ func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, erro
 		}
 		s.endLogEntry(call)
 		close(s.ended)
+		if m != nil && s.begins() {
+			m.overflow.noteEndedSession()
+		}
 	}()
 	if stdin != nil {
 		go func() {
@@ -297,7 +300,7 @@ func (s *Session) Wait() error {
 		}
 	}
 	if s.hasOwnConnection() && status == 255 && !s.begins() {
-		return s.h.classify(s.ctx, text)
+		return s.h.explainExtraLogin(s.h.classify(s.ctx, text))
 	}
 	if !s.h.target.Local && (status == 255 || status < 0) && (s.m == nil || s.h.lost(s.m)) {
 		return s.h.Fail(ErrUnreachable, diag.HostUnreachable,

@@ -203,4 +203,9 @@ func TestFurtherConnectionRefused(t *testing.T) {
 	if err := h.Run(t.Context(), Command{Script: "true"}); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "Connection refused") {
 		t.Error(err)
 	}
+	var failure *Error
+	err := h.Run(t.Context(), Command{Script: "true"})
+	if !errors.As(err, &failure) || !strings.Contains(failure.Diagnostic.Remedy, "MaxSessions") {
+		t.Errorf("the error does not name the limits: %v", err)
+	}
 }
