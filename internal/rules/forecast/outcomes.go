@@ -153,9 +153,11 @@ func (s *service) forecastResult() Result {
 	case r.IsChanged:
 		r.setRescheduledOutcome(before, after, replicas)
 	}
-	if gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) }); len(gained) > 0 {
+	gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) })
+	if len(gained) > 0 {
 		r.Unjudged = s.unevaluatedRules(gained)
 	}
+	r.addPluginAdvice(gained)
 	if r.LosesWrites && r.Outcome != "" {
 		r.Text += " It loses what it has written to " + words.Some(mountedLate) + ", which was mounted after its start."
 	}

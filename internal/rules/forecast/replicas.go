@@ -201,6 +201,9 @@ func (s *service) explainNoNode(loose []*task) string {
 	switch {
 	case len(refusals) > 0:
 		reasons := lists.Map(refusals, func(f placement.Refusal) string { return f.Explain(counts[f]) })
+		if missing := s.missingPlugins(); missing.Exists() {
+			reasons = append(reasons, missing.Cause())
+		}
 		return "the swarm finds no suitable node (" + strings.Join(reasons, "; ") + ")"
 	case len(s.userConstraints) > 0:
 		return "no active node satisfies " + words.List(s.userConstraints)

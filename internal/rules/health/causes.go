@@ -19,12 +19,15 @@ var (
 	noSuitableNodeError = regexp.MustCompile(`^no suitable node(?: \((.*)\))?`)
 	unsuitableNodeError = regexp.MustCompile(
 		`insufficient resources|host-mode port|max replicas|unsupported platform|missing plugin`)
-	missingImageError = regexp.MustCompile(
+	missingPluginError = regexp.MustCompile(`missing plugin on \d+ nodes?`)
+	missingImageError  = regexp.MustCompile(
 		`(?i)no such image|pull access denied|manifest unknown|failed to resolve reference`)
 	missingMountSourceError = regexp.MustCompile(`bind source path does not exist|` +
 		`(failed to mount local volume|error while mounting volume).*no such file or directory`)
 	taskExitError = regexp.MustCompile(`non-zero exit \(\d+\)(: dockerexec: unhealthy container)?|unhealthy container`)
 )
+
+const thenApply = ", and then: requeen apply"
 
 const restoreMissingHint = " If a backup has it: requeen plan -restore=latest -only=missing"
 
@@ -33,6 +36,7 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicaCounts)
 	f.Running, f.Wanted, f.Unplaced = min(r.running, r.wanted), r.wanted, len(r.unplaced)
 	f.IsLasting = !a.ShortSince.IsZero() && j.now.Sub(a.ShortSince) >= Grace
 	isRestartLimited := a.RestartCondition != "" || a.MaxAttempts > 0
+	plugins := j.missingPlugins(a)
 	reasons := "To see why, on a manager: docker service ps --no-trunc " + a.Name
 	switch {
 	case f.Wanted == 0 && a.Completed > 0:
@@ -65,6 +69,8 @@ func (j *judge) judgeReplicas(f *Finding, a *state.Application, r replicaCounts)
 		f.markAsLacking(LacksSource, missingMountPath(a),
 			"the mounted path "+cmp.Or(missingMountPath(a), "of a volume")+" is missing",
 			"Create the path on the node."+restoreMissingHint)
+	case plugins.Exists():
+		f.markAsLacking(LacksNode, missingPluginError.FindString(a.Failure), plugins.Cause(), plugins.Advice()+thenApply)
 	case noSuitableNodeError.MatchString(a.Failure):
 		f.markAsLacking(LacksNode, noSuitableNodeError.FindStringSubmatch(a.Failure)[1],
 			"the swarm reports "+noSuitableNodeError.FindString(a.Failure), reasons)
@@ -171,6 +177,9 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 		remedy = fmt.Sprintf("Add a node that fits. Or scale down to the replicas that are running, on a manager: "+
 			"docker service scale %s=%d", a.Name, f.Running)
 	}
+	if plugins := j.missingPlugins(a); plugins.Exists() {
+		cause, remedy = plugins.Cause(), plugins.Advice()+thenApply
+	}
 	unplanned := lists.Find(inactive, func(n *state.SwarmNode) bool { return !j.isInactiveAsDeclared(n) })
 	if n := cmp.Or(unplanned, lists.Find(inactive, j.isInactiveAsDeclared)); n != nil {
 		cause, remedy = j.describeUnavailableNode(n)
@@ -194,6 +203,20 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 		f.Lack, f.Lacking = LacksNode, lacking
 	}
 	return true
+}
+
+// missingPlugins returns the plugins that a service's eligible nodes lack, if the swarm reports a missing plugin. The
+// swarm's own message names neither the plugin nor the node.
+func (j *judge) missingPlugins(a *state.Application) (shortage placement.PluginShortage) {
+	if !missingPluginError.MatchString(a.Failure) {
+		return shortage
+	}
+	for _, n := range j.nodesMatchingConstraints(a) {
+		if n.TakesTasks() {
+			shortage.Add(j.nodeName(n), placement.MissingPlugins(a, n.Description))
+		}
+	}
+	return shortage
 }
 
 // describeUnavailableNode returns the cause and the remedy for a service that waits for node n, which is down, drained

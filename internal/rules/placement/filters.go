@@ -10,6 +10,7 @@ import (
 	"github.com/moby/swarmkit/v2/manager/scheduler"
 
 	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -184,8 +185,8 @@ func (t *Task) Unjudged(n *Node) (rules []string) {
 	if len(t.service.Demands.Platforms) > 0 && n.description == nil {
 		rules = append(rules, "its image's platforms")
 	}
-	if len(t.service.Demands.Plugins) > 0 && (n.description == nil || len(n.description.Plugins) == 0) {
-		rules = append(rules, "its plugins")
+	if needed := NeededPlugins(t.service); len(needed) > 0 && !ArePluginsKnown(n.description) {
+		rules = append(rules, "whether its node has "+words.List(lists.Map(needed, Plugin.String)))
 	}
 	if t.service.Demands.HasClusterVolumes {
 		rules = append(rules, "which nodes can access its cluster volumes")
