@@ -61,10 +61,8 @@ func FindDrift(cfg *schema.Config, st *state.State, now time.Time) *Drift {
 	if c.Membership.Identity.Problem != nil {
 		d.Differs = append(d.Differs, c.Membership.Identity.Problem.Worded())
 	} else {
-		for _, n := range c.Membership.Nodes {
-			if n.Doubt != nil {
-				d.Differs = append(d.Differs, n.Doubt.Worded())
-			}
+		for _, doubt := range c.Membership.Doubts() {
+			d.Differs = append(d.Differs, doubt.Worded())
 		}
 		if move := cluster.UnmetForBlockingMove(c.Observed); move != nil { // it has changed nodes on purpose
 			d.Differs = append(d.Differs, move.Worded())

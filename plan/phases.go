@@ -41,10 +41,8 @@ func (p *planner) refuseDuringMove() {
 }
 
 func (p *planner) reportUnidentifiedNodes() {
-	for _, n := range p.Cluster.Membership.Nodes {
-		if n.Doubt != nil {
-			p.Unmet(*n.Doubt)
-		}
+	for _, doubt := range p.Cluster.Membership.Doubts() {
+		p.Unmet(*doubt)
 	}
 }
 

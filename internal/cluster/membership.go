@@ -45,6 +45,7 @@ func newMembership(cfg *schema.Config, st *state.State, id Identity) *Membership
 	sort.SliceStable(ms.Nodes, func(i, j int) bool { return ms.Nodes[i].Declared.Name < ms.Nodes[j].Declared.Name })
 	ms.matchEntries()
 	ms.markUnplannableNodes()
+	ms.markMisaddressedNodes()
 	ms.buildIndex()
 	return ms
 }

@@ -186,7 +186,15 @@ func backupNodes(seen *state.State) (list []state.BackupNode) {
 	if seen.Swarm == nil {
 		return nil
 	}
+	misaddressed := cluster.MisaddressedHosts(seen)
+	for _, m := range misaddressed { // Recording the wrong block would hide the problem from later runs.
+		list = append(list, m.Recorded)
+	}
 	for _, h := range seen.Hosts {
+		isInvolved := func(m cluster.MisaddressedHost) bool { return m.Found.Name == h.Name || m.Recorded.Name == h.Name }
+		if slices.ContainsFunc(misaddressed, isInvolved) {
+			continue
+		}
 		entries := slices.DeleteFunc(slices.Clone(seen.Swarm.Nodes), func(n state.SwarmNode) bool {
 			isAtAddress := h.Looked != state.Present && cluster.SameAddress(h.Address, &n)
 			return !h.IsNode(n.ID) && !isAtAddress

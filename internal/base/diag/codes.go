@@ -140,6 +140,7 @@ const (
 	ReadElsewhere         = "RQ187"
 	DataLeftBehind        = "RQ188"
 	RecordUnusable        = "RQ246"
+	AddressesExchanged    = "RQ247"
 	BackupsVanished       = "RQ189"
 	RecoveryLeft          = "RQ180"
 	WrittenSince          = "RQ193"
@@ -715,6 +716,11 @@ var codes = []Code{
 	{OneMachineTwice, Refusal, "Two nodes are the same machine",
 		"Two node blocks lead to the same machine ID, so one of the addresses is wrong.",
 		"Correct the address or connection of one of them."},
+	{AddressesExchanged, Refusal, "A node answers at another node's address",
+		"The host at a node's address is one that the backups know under another node's name, for example because " +
+			"DHCP has exchanged two addresses. requeen does not change these nodes or back up their data until the " +
+			"configuration is correct.",
+		"Give each node block the address that its host has now, or give the hosts their old addresses back."},
 	{NotHealthy, Refusal, "The swarm is not healthy enough",
 		"No manager with a working control plane responds, too few managers are up, or a recovery can't continue by " +
 			"itself. The message says which case applies, and what is blocked: a backup, a restore, a join or the " +

@@ -155,8 +155,10 @@ func (b *labBackend) SetShareMounted(host string, isMounted bool) {
 
 func (b *labBackend) MakeDirectory(host, dir string) { b.on(host, "mkdir -p "+dir) }
 
-func (b *labBackend) PowerOff(string)         { b.unsupported("powering a host off") }
-func (b *labBackend) PowerOn(string)          { b.unsupported("powering a host on") }
+func (b *labBackend) PowerOff(string)               { b.unsupported("powering a host off") }
+func (b *labBackend) PowerOn(string)                { b.unsupported("powering a host on") }
+func (b *labBackend) ExchangeAddresses(_, _ string) { b.unsupported("exchanging addresses") }
+
 func (b *labBackend) SetHostname(_, _ string) { b.unsupported("changing a hostname") }
 func (b *labBackend) SetStorageDown(bool)     { b.unsupported("an outage of the storage") }
 func (b *labBackend) Prefer(string)           { b.unsupported("influencing the scheduler") }

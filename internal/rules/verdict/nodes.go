@@ -24,6 +24,9 @@ func (j *judge) checkUnobservedNodes(n *cluster.Need, protections []cluster.Prot
 		case node.Declared.Connection.None:
 			f.cause = name + " is declared without a connection"
 			f.remedy = "Add a connection to the node block, or list its data in exclude. Then: requeen apply"
+		case node.Doubt != nil:
+			f.Kind, f.remedy = UncheckedNode, node.Doubt.Remedy
+			f.cause = name + " can't be identified with certainty (" + node.Doubt.Code + ")"
 		default:
 			f.Kind, f.cause, f.remedy = UncheckedNode, describeUnreachableNode(node), unreachableNodeRemedy(node)
 			if f.IsOfUnreachableHost = node.Host.Looked != state.Present; !f.IsOfUnreachableHost {

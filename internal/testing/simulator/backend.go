@@ -23,6 +23,7 @@ type Backend interface {
 	Reinstall(host string)
 	WipeSwarmDirectory(host string)
 	SetHostname(host, hostname string)
+	ExchangeAddresses(host, other string)
 	MakeDirectory(host, dir string)
 	// CopyDirectory replaces a directory by a copy of the one at the same path, on another host or on the same.
 	CopyDirectory(from, to, dir string)

@@ -65,6 +65,14 @@ var hostEvents = []event{
 		r.must(r.backend.Join(a.host.name, false))
 	}, requires: func(r *Run, a arguments) bool { return takesTasks(r, a) && !a.host.isManager }},
 	{usage: "set-hostname HOST NAME", isHarmful: true, run: func(r *Run, a arguments) { r.backend.SetHostname(a.host.name, a.words[0]) }},
+	{usage: "exchange-addresses HOST NAME", isHarmful: true, run: func(r *Run, a arguments) {
+		other := lists.Find(r.hosts, func(h *host) bool { return h.name == a.words[0] })
+		a.host.address, other.address = other.address, a.host.address
+		r.backend.ExchangeAddresses(a.host.name, other.name)
+	}},
+	{usage: "declare-address HOST", run: func(r *Run, a arguments) {
+		r.setAttribute(nodeHeader(a.host.name), "address", strconv.Quote(a.host.address))
+	}},
 	{usage: "unmount-share HOST", weight: 1, needsManager: true, isHarmful: true, run: func(r *Run, a arguments) {
 		a.host.lacksShare = true
 		r.backend.SetShareMounted(a.host.name, false)

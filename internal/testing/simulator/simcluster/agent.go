@@ -93,7 +93,7 @@ func (s *swarm) register(tx store.Tx, n *api.Node, m *machine) {
 		m.takeRole(s, n.Role)
 	}
 	m.node.peers = s.peers()
-	if n.Status.State == api.NodeStatus_READY && n.Description.Hostname == m.hostname {
+	if n.Status.State == api.NodeStatus_READY && n.Description.Hostname == m.hostname && n.Status.Addr == m.address {
 		return
 	}
 	n.Status = api.NodeStatus{State: api.NodeStatus_READY, Addr: m.address}

@@ -140,6 +140,13 @@ func (c *Cluster) SetHostname(name, hostname string) {
 	c.host(name).hostname = hostname
 }
 
+// ExchangeAddresses gives each of two hosts the address of the other.
+func (c *Cluster) ExchangeAddresses(name, other string) {
+	defer c.lock()()
+	a, b := c.host(name), c.host(other)
+	a.address, b.address = b.address, a.address
+}
+
 // MakeDirectory is mkdir -p on a host.
 func (c *Cluster) MakeDirectory(name, dir string) {
 	defer c.lock()()
