@@ -56,8 +56,9 @@ With -schedule, requeen apply puts a timer on a node, and gives it an ssh key fo
 other nodes and an SFTP server. A bucket's credentials in the environment go there, too.
 -notify and -heartbeat name environment variables, because their URLs are secrets.
 
-requeen asks the manager of -from, and reaches the other nodes as the same user. If that
-is not root, it uses sudo. Without -new-identity, -identity or -recipient, you have to complete the
+requeen asks the manager of -from, and reaches the other nodes as the same user, on the
+same port or else on ssh's default one. If the user is not root, it uses sudo.
+Without -new-identity, -identity or -recipient, you have to complete the
 repository block yourself; requeen validate says how.
 
 If that manager has no quorum, or its Docker is stopped or crashes, requeen reads the nodes

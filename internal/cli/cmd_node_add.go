@@ -147,7 +147,16 @@ func (a *app) adoptNode(ctx context.Context, cfg *schema.Config, n state.SwarmNo
 	if err != nil {
 		return initialize.Adopted{}, err
 	}
-	h := st.Host(fromNode)
+	h, retry := st.Host(fromNode), login
+	retry.SSH.Port = initialize.OtherPort(cfg, n)
+	if target.Host == "" && h.Looked != state.Present && retry.SSH != login.SSH {
+		if st, retry, err = a.observeFrom(ctx, cfg.Cluster.Name, retry); err != nil {
+			return initialize.Adopted{}, err
+		}
+		if initialize.IsBetterPort(*st.Host(fromNode), *h) {
+			h, login = st.Host(fromNode), retry
+		}
+	}
 	if p := cmp.Or(h.Problem, h.SwarmDir.Problem, h.Engine.Problem); p != nil {
 		where := login.SSH.String() + ": "
 		return refuse(p.Code, "At "+where+strings.TrimPrefix(p.Text, where), words.Sentence(p.Remedy))

@@ -51,11 +51,10 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 			return in, nil
 		}
 		fmt.Fprintf(a.Err, "%s is in a swarm of %d nodes. Checking %s …\n", f.from, len(guess.Config.Nodes), words.Count(len(nodes), "other node", "other nodes"))
-		others, err := a.look(ctx, f.name, nodes, observe.Options{})
-		if err != nil {
+		look := func(nodes []schema.Node) (*state.State, error) { return a.look(ctx, f.name, nodes, observe.Options{}) }
+		if err := in.Observe(nodes, guess.IDs, look); err != nil {
 			return initialize.Input{}, err
 		}
-		in.Add(others, guess.IDs)
 	}
 }
 

@@ -19,12 +19,7 @@ func Name(cfg *schema.Config, n state.SwarmNode) string {
 // Login returns how a node that a configuration lacks is probably reached: at its address, like the declared ones.
 // Its host is empty if the swarm knows no address.
 func Login(cfg *schema.Config, n state.SwarmNode) schema.Connection {
-	var model schema.Node
-	for _, other := range cfg.Nodes {
-		if likeness(other, n) > likeness(model, n) {
-			model = other
-		}
-	}
+	model := loginModel(cfg, n)
 	like := model.Connection
 	c := schema.Connection{SSH: schema.Target{User: like.SSH.User, Host: new(maker).address(n, state.Host{})}, Become: like.Become, Timeout: like.Timeout}
 	switch like.SSH.Host {
@@ -34,6 +29,24 @@ func Login(cfg *schema.Config, n state.SwarmNode) schema.Connection {
 		c.SSH.Port = like.SSH.Port
 	}
 	return c
+}
+
+// OtherPort returns the SSH port to try if the node does not answer at its Login. 0 is ssh's default.
+func OtherPort(cfg *schema.Config, n state.SwarmNode) int {
+	if Login(cfg, n).SSH.Port != 0 {
+		return 0
+	}
+	return loginModel(cfg, n).Connection.SSH.Port
+}
+
+// loginModel returns the declared node whose login a new node most likely shares.
+func loginModel(cfg *schema.Config, n state.SwarmNode) (model schema.Node) {
+	for _, other := range cfg.Nodes {
+		if likeness(other, n) > likeness(model, n) {
+			model = other
+		}
+	}
+	return model
 }
 
 // likeness ranks a declared node as a model for the login of a new one.

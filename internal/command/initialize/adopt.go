@@ -17,13 +17,15 @@ type Input struct {
 	// Name is the cluster's, and its directory's in every repository.
 	Name string
 	// From reaches the node FromID. The others are reached as its user, with
-	// its become, at their addresses.
+	// its become and on its port, at their addresses.
 	From   schema.Connection
 	FromID string
 	Swarm  state.Swarm
 	// Hosts are what was seen of the nodes, by the swarm's node ID. A node that
 	// is not among them was not looked at.
 	Hosts map[string]state.Host
+	// usesDefaultPort holds the IDs of the nodes that answer on ssh's default port instead of that of From.
+	usesDefaultPort []string
 
 	// ForRecovery: no swarm answers on the node FromID. There is a repository only if one is named.
 	ForRecovery bool
