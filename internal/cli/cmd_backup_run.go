@@ -26,7 +26,8 @@ message. latest means it only where you ask for those applications or their data
 If the configuration has a mistake, the URLs of the backup's notify block get a message.
 
 Schedules run this command on their hosts; -on, -given, -export, -last, -after and
--rehearse are for them.
+-rehearse are for them. When you type it yourself, it uses your configuration, SSH login
+and credentials, and runs no drills, so its success does not show that a schedule works.
 
 Exit status: 0 if the backup was made or there is a recent one; 1 if not, if the backup
 is suspect, if copying it or deleting old ones failed, or if a service runs without its data.`,

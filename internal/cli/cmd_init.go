@@ -83,7 +83,7 @@ keys of new hosts, or with -ci-archive to replace requeen.pin.`,
 	}
 	cmd.Flags().StringVar(&f.from, "from", "", "`MANAGER` of the swarm, as ssh://USER@HOST[:PORT], or local for this machine")
 	cmd.Flags().StringVar(&f.out, "out", ".", "write into `DIR`, and create it if needed")
-	cmd.Flags().StringVar(&f.name, "name", "", "`NAME` of the cluster, and of its directory in every repository (default: that of the swarm's backups or schedule, or else a new one from the hostname)")
+	cmd.Flags().StringVar(&f.name, "name", "", "`NAME` of the cluster, and of its directory in every repository (default: that of the swarm's backups or schedule, or else the manager's hostname plus four random characters)")
 	cmd.Flags().StringVar(&f.become, "become", "", "`HOW` to become root: sudo (default: sudo, if the user is not root)")
 	mayBe(cmd, "become", "sudo")
 	cmd.Flags().StringVar(&f.repository, "repository", "", "`URL` of the repository for backups, such as file:///mnt/nas/swarm-backups or sftp://user@nas/~/swarm-backups")

@@ -32,7 +32,9 @@ func (a *app) nameCluster(ctx context.Context, in *initialize.Input) {
 	if !in.IsUnused {
 		return
 	}
-	_, _ = fmt.Fprintf(a.Err, "The cluster gets the new name %s. To choose one, or to continue earlier backups: -name NAME\n", in.Name)
+	_, _ = fmt.Fprintf(a.Err, "The cluster gets the new name %s, from the manager's hostname and four random characters that keep\n"+
+		"its backups apart from other clusters'. To choose a name, or to continue earlier backups, delete the\n"+
+		"configuration before the first apply, and run init again with -name NAME.\n", in.Name)
 	if len(stored) > 0 {
 		_, _ = fmt.Fprintf(a.Err, "The repository also holds %s.\n", words.Few(lists.Map(stored, backup.StoredCluster.String), 5))
 	}
