@@ -11,7 +11,7 @@ func TestOnlyAnUnintendedChangeOfAddressIsReported(t *testing.T) {
 	// at returns the observation of a machine through a node block.
 	at := func(block, address, machine string) state.Host {
 		return state.Host{Name: block, Address: address, Looked: state.Present, Hostname: machine, MachineID: machine,
-			Engine:   state.Engine{Answered: state.Present, NodeID: machine + "-id", LocalNodeState: "active"},
+			Engine:   state.Engine{Answered: state.Present, DataRoot: "/var/lib/docker", NodeID: machine + "-id", LocalNodeState: "active"},
 			SwarmDir: state.SwarmDir{Presence: state.Present, NodeID: machine + "-id"}}
 	}
 	backup := state.Backup{SwarmID: "swarm"}
