@@ -54,7 +54,7 @@ plan) or with -approve (single codes). -auto-approve does not approve them.
 Ctrl-C finishes the current step, brings a stopped manager back, and ends there.
 A second Ctrl-C ends at once; the host then restarts its manager by itself.
 
-Exit status: 1 after an error, if a goal is not reached, if an application that this or
+Exit status: 1 after an error, if a problem is unsolved, if an application that this or
 an earlier run has changed is not as planned, or if a service runs without its data.
 Otherwise 0. The last line gives the result, and names what still needs attention.
 A recovery or a restore does not fail for a backup or a node that it leaves for later.`,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/state"
@@ -52,7 +53,7 @@ func (g *stages) plan(ctx context.Context, stage plan.MoveStage, m *state.Move, 
 func unreached(p *plan.Plan) error {
 	var causes diag.Diagnostics
 	for _, u := range p.Unmet {
-		causes = append(causes, planning.UnmetError(u))
+		causes = append(causes, cluster.UnmetError(u))
 	}
 	return causes.Err()
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/drill"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
-	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/rules/verdict"
 	"github.com/requeen/requeen/internal/state"
@@ -101,14 +100,7 @@ func marginFlaw(block string, nodes []state.SwarmNode) []verdict.Flaw {
 
 // failureCause returns why a run has failed, without a full stop.
 func failureCause(e hookEvent) string {
-	cause := e.Error
-	if _, reason, found := strings.Cut(cause, ". "); found && strings.HasPrefix(cause, planning.NotReached) { // the subject says as much
-		cause = reason
-	}
-	if _, reason, found := strings.Cut(cause, ". "); found && strings.HasPrefix(cause, "You asked for a new one") {
-		cause = reason
-	}
-	cause = words.Clause(strings.TrimSpace(diag.Diagnostic{Summary: cause}.Hidden().Summary))
+	cause := words.Clause(strings.TrimSpace(diag.Diagnostic{Summary: e.Error}.Hidden().Summary))
 	if e.where != "" && e.drilled == "" && !slices.Contains(strings.FieldsFunc(cause, func(r rune) bool { return !words.OfName(r, 0) }), e.where) {
 		cause = "on " + e.where + ": " + cause
 	}

@@ -113,7 +113,7 @@ func (c *Commands) printAccepted(codes, dataIDs []string, splitData string) {
 // followUpTasks returns a task for each goal that a recovery or a restore leaves to the next apply.
 func followUpTasks(p *plan.Plan) (tasks []plan.Hazard) {
 	for _, u := range lists.Filter(p.Unmet, func(u plan.Unmet) bool { return u.IsFollowUp }) {
-		task := plan.Hazard{Code: u.Code, Node: u.Node, Text: "Not reached yet: " + u.Goal + ".", Remedy: "To continue"}
+		task := plan.Hazard{Code: u.Code, Node: u.Node, Text: describePending(u), Remedy: "To continue"}
 		switch u.Code {
 		case diag.NotHealthy, diag.NodeDiffers, diag.SwarmDiffers: // these have only waited for the recovery
 			tasks = append(tasks, task.AsTask(document.TaskRequired, "requeen apply"))

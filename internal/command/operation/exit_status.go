@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
@@ -84,8 +85,8 @@ func missingParts(tasks []plan.Hazard) []plan.Hazard {
 	return document.Tasks(tasks, document.TaskMissing)
 }
 
-// StepsDoneBut begins the error for a goal that a plan with steps does not reach.
-const StepsDoneBut = "The steps are done, but this goal is not reached: "
+// StepsAreDone ends the error for a goal that a plan with steps does not reach.
+const StepsAreDone = "The plan's steps are done, but they do not solve this."
 
 // openGoalsError returns the error for the goals that an applied plan does not reach.
 func openGoalsError(p *plan.Plan) error {
@@ -93,17 +94,31 @@ func openGoalsError(p *plan.Plan) error {
 		return terminal.ExitStatus(diag.ExitError)
 	}
 	var all diag.Diagnostics
-	for _, u := range p.OpenGoals() {
+	cause := func(u plan.Unmet) string { return u.Code + u.Reason + u.Remedy }
+	for _, goals := range words.Alike(p.OpenGoals(), cause) {
+		u := goals[0]
 		if u.HCL != "" {
 			u.Remedy = "To see the node blocks that take the data along: requeen plan"
 		}
 		if waitedForSwarm := p.Recovery != nil && u.Code == diag.NotHealthy; waitedForSwarm {
-			u.Reason, u.Remedy = "It has waited for the recovery.", "To reach it now: requeen apply"
+			u.Reason, u.Remedy = describePending(u)+" That has waited for the recovery.", "To continue: requeen apply"
+			u.Goal = ""
 		}
-		all = append(all, diag.Diagnostic{Severity: diag.Error, Code: u.Code, Summary: StepsDoneBut + u.Goal,
-			Detail: u.Reason, Remedy: u.Remedy})
+		err := cluster.UnmetError(u)
+		err.Node, err.Detail = "", strings.TrimSpace(err.Detail+" "+StepsAreDone) // no step has failed on the node
+		all = append(all, err)
 	}
 	return all
+}
+
+// describePending returns a sentence on a goal that a recovery or a restore leaves to the next apply. It names the work
+// to do, or else says what is wrong.
+func describePending(u plan.Unmet) string {
+	if cluster.NamesWork(u.Goal) {
+		return "Still to do: " + u.Goal + "."
+	}
+	headline, _ := cluster.SplitReason(u.Reason)
+	return headline + "."
 }
 
 // failingWorkloadsError returns the error for the findings that fail an apply.

@@ -59,8 +59,8 @@ func (c *Commands) PlanForReview(ctx context.Context, opts ApplyOptions, file st
 	return &ReviewPlan{encoded, acceptances}, planError(p, false)
 }
 
-// pinRestoredBackups keeps every machine's prunes from removing the backups that a plan restores until it expires, and adds
-// a note to the plan. That can't be a step, since the review comes before all steps. seen may be nil.
+// pinRestoredBackups keeps every machine's prunes from removing the backups that a plan restores until it expires. The
+// plan gets a warning only if that fails. Pinning can't be a step, since the review comes before all steps. seen may be nil.
 func pinRestoredBackups(ctx context.Context, ws *workspace.Workspace, p *plan.Plan, seen *state.State) error {
 	if p.BegunUntil().IsZero() || p.AsOf != "" || seen == nil { // no removal changes the past
 		return nil
@@ -69,9 +69,7 @@ func pinRestoredBackups(ctx context.Context, ws *workspace.Workspace, p *plan.Pl
 		isPinned, err := pinCopies(ctx, ws, p, seen, id)
 		switch {
 		case isPinned:
-			p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.OlderHoldsData,
-				Text:   fmt.Sprintf("Backup %s is pinned, so that no prune deletes it before this plan expires.", id),
-				Remedy: "To see the pin: requeen backup show " + id})
+			ws.Sayf("Backup %s is pinned, so that no prune deletes it before this plan expires.\n\n", id)
 		case err != nil:
 			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + id + " can't be pinned",
 				Detail: words.Sentence(diag.Hide(err.Error())) + " A prune could delete it during the review.",

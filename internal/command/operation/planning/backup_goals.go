@@ -5,18 +5,10 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/locking"
 	"github.com/requeen/requeen/plan"
 )
-
-// NotReached begins the error for a goal that a plan has no step for.
-const NotReached = "Not reached: "
-
-// UnmetError returns a goal that a plan has no step for as an error.
-func UnmetError(u plan.Unmet) diag.Diagnostic {
-	return diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Summary: NotReached + u.Goal,
-		Detail: u.Reason, Remedy: u.Remedy}
-}
 
 // MakesBackup reports whether a plan makes a backup of a block.
 func MakesBackup(p *plan.Plan, block string) bool {
@@ -30,11 +22,12 @@ func CheckBackupPlanned(p *plan.Plan, block string, isRequested bool) error {
 		if !u.OfBackup(block) && u.Code != diag.MoveUnfinished {
 			continue
 		}
-		err := UnmetError(u)
 		hasLeader := p.Condition.Name == plan.Healthy || p.Condition.Name == plan.Degraded
 		if u.Code == diag.NotHealthy && !hasLeader && p.Condition.Reason != "" { // the condition names the hosts
-			err.Detail = p.Condition.Reason + " A new backup needs a leader that answers."
+			u.Reason = p.Condition.Reason + " A new backup needs a leader that answers."
 		}
+		u.Goal = "" // the command and its notification name the backup
+		err := cluster.UnmetError(u)
 		if u.Code == diag.RunInProgress {
 			return &locking.RetryableError{Cause: err}
 		}

@@ -107,8 +107,11 @@ func (p *Planner) restoreDiff(shown *plan.Plan) *view.RestoreDiff {
 	return &view.RestoreDiff{Backup: shown.Recovery.Backup, Objects: specdiff.Compare(live, held)}
 }
 
+// notableTrafficBytes is the size from which a recovery through a slow line takes long enough to avoid it.
+const notableTrafficBytes = 1 << 30
+
 // trafficNote describes how much of a recovery's data pass through this machine, and how to avoid that. It returns "" if
-// none do, or if this machine is a node. direct holds the repositories from which hosts fetch incremental data themselves.
+// little does, or if this machine is a node. direct holds the repositories from which hosts fetch incremental data themselves.
 func trafficNote(cfg *schema.Config, st *state.State, p *plan.Plan, direct map[string]bool) string {
 	var total, fromBucket int64
 	byNode, largest := map[string]int64{}, ""
@@ -131,7 +134,7 @@ func trafficNote(cfg *schema.Config, st *state.State, p *plan.Plan, direct map[s
 		}
 	}
 	n := cfg.Node(largest)
-	if n == nil || LocalNode(cfg, st) != "" {
+	if n == nil || total < notableTrafficBytes || LocalNode(cfg, st) != "" {
 		return ""
 	}
 	less := ""

@@ -19,6 +19,10 @@ func TestTrafficNote(t *testing.T) {
 	if note := trafficNote(cfg, &state.State{}, &plan.Plan{Steps: p.Steps[:1]}, nil); note != "" {
 		t.Errorf("without data: %q", note)
 	}
+	small := &plan.Plan{Steps: []plan.Step{{Node: "w1", DataRestore: &plan.DataRestore{Bytes: 7 << 10}}}}
+	if note := trafficNote(cfg, &state.State{}, small, nil); note != "" {
+		t.Errorf("with little data: %q", note)
+	}
 	cfg.Nodes[1].Connection.Local = true
 	if note := trafficNote(cfg, &state.State{}, p, nil); note != "" {
 		t.Errorf("on the new host: %q", note)

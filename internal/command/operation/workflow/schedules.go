@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/interrupt"
 	"github.com/requeen/requeen/internal/command/operation/locking"
@@ -132,7 +133,7 @@ func (r *Runner) executeSchedules(
 func CheckSchedulesPlanned(ws *workspace.Workspace, p *plan.Plan, due []plan.LaterSchedule) error {
 	var causes diag.Diagnostics
 	for _, u := range p.Unmet {
-		cause := planning.UnmetError(u)
+		cause := cluster.UnmetError(u)
 		hostsSchedule := slices.ContainsFunc(due, func(l plan.LaterSchedule) bool { return l.Node == u.Node })
 		if u.Code != diag.ScheduleUnplaced || hostsSchedule {
 			causes = append(causes, cause)
