@@ -85,7 +85,9 @@ func TestComposeHost(t *testing.T) {
 	}
 	s.on(server.Name, "tar -xPf /root/docker.tar && systemctl daemon-reload && systemctl start docker")
 	local := "-host m1=local," + server.Address
-	s.prints(s.does("-chdir=prod", "plan"), "pass through this machine", local)
+	if hasText(s.does("-chdir=prod", "plan").stdout, "pass through this machine") {
+		t.Error("a small recovery gives advice on traffic")
+	}
 
 	restic, err := exec.LookPath("restic")
 	must(t, err)
