@@ -11,7 +11,10 @@ say_failure() {
 	ended=0 # when, by the host's clock
 	if [ -n "$failure" ]; then
 		say_coded last_words= "$failure"
-		[ "${exited:-0}" = 0 ] || ended=$(($(date +%s) - ${up%.*} + exited / 1000000 + 1))
+		# The kernel's boot time is the same in every probe. The clock minus the uptime varies by a second.
+		if [ "${exited:-0}" != 0 ] && booted=$(grep '^btime ' /proc/stat); then
+			ended=$((${booted#btime } + exited / 1000000 + 1))
+		fi
 		set -f
 		for file in "$config" $(printf %s "${failure%%"$newline"*}" | grep -oE '/[A-Za-z0-9_./+-]*[A-Za-z0-9]'); do
 			# What is gone has changed its directory. Directories and sockets change for many reasons.
