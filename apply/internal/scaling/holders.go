@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // A stopped workload has no running container, so a prune would delete its volumes and its image. A holder is a
@@ -185,7 +186,9 @@ func (r *Services) isOwnRestore(h state.Holder) bool {
 // cluster lock.
 func (r *Services) releasableHolders(ctx context.Context, owners []state.Holder) []state.Holder {
 	scaled := lists.Filter(owners, r.hasScaled)
-	if len(scaled) == len(owners) || r.Plan.Move != nil { // a cut-over releases its holders when it ends
+	// A cut-over releases its holders when it ends. A copy ahead can't leave that to a cut-over, which may never follow.
+	isLeftToCutOver := r.Plan.Move != nil && r.Plan.Move.Stage != document.StageAhead
+	if len(scaled) == len(owners) || isLeftToCutOver {
 		return scaled
 	}
 	seen, err := r.Observer.Observe(ctx)
