@@ -37,6 +37,13 @@ func (w *World) withMissingShare(f document.Forecast) document.Forecast {
 			}
 		}
 	}
+	for _, r := range s.ownRestoreSteps() {
+		id := r.step.DataRestore.Kind + "." + r.step.DataRestore.Name
+		if unfilled := w.nodesWithoutLostShare(id, r.nodeName, takers); len(unfilled) > 0 {
+			data = lists.AppendNew(data, id)
+			lacking = lists.AppendNew(lacking, unfilled...)
+		}
+	}
 	if len(lacking) == 0 {
 		return f
 	}
@@ -49,4 +56,28 @@ func (w *World) withMissingShare(f document.Forecast) document.Forecast {
 	f.Text += " It " + cluster.FaultText(state.DirectoryNotMounted, words.Some(data), nodes) + "."
 	f.Remedy = "Mount the share on " + nodes + ", and plan again."
 	return f
+}
+
+// nodesWithoutLostShare returns those of nodes that lack a source after a recovery has restored it from a lost network
+// share onto the local disk of the node named target. The other nodes' local directories are not filled.
+func (w *World) nodesWithoutLostShare(id, target string, nodes []*Node) []*Node {
+	if !w.isRecovery() {
+		return nil
+	}
+	backedUp := w.newestBackupOf(locationFromSourceID(id), "")
+	if backedUp == nil || !backedUp.Held.Shared {
+		return nil
+	}
+	hasLocalDirectory := func(n *cluster.Node) bool {
+		if n == nil || n.Host.Storage == nil {
+			return false
+		}
+		directory := n.Host.Storage.Path(backedUp.Held.RealPath())
+		return directory != nil && directory.Kind != "" && directory.Server == ""
+	}
+	filled := w.cluster.Membership.Node(target)
+	if !hasLocalDirectory(filled) {
+		return nil
+	}
+	return lists.Filter(nodes, func(n *Node) bool { return n.Declared != filled && hasLocalDirectory(n.Declared) })
 }
