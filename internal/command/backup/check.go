@@ -19,7 +19,8 @@ import (
 func noRepository(open catalog.Catalog, name, flag string) error {
 	names := lists.Map(open.Config.Repositories, func(r schema.Repository) string { return r.Name })
 	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no repository %q", name),
-		Detail: "The configuration has: " + words.Choices(names) + ".", Remedy: words.DidYouMean(name, names, "use one of them in "+flag)}
+		Detail: "The configuration declares: " + words.Choices(names) + ".",
+		Remedy: words.DidYouMean(name, names, "use one of them in "+flag)}
 }
 
 // RepositoryCheck is what was found of a declared repository before it is used.
@@ -86,31 +87,37 @@ func (s *Commands) tryStore(ctx context.Context, cfg *schema.Config, name, journ
 func (r RepositoryCheck) Diagnostics() diag.Diagnostics {
 	var ds diag.Diagnostics
 	if p := r.Problem; p != nil {
-		return append(ds, diag.Diagnostic{Severity: diag.Error, Code: p.Code, Summary: "Repository " + r.Name + " can't be used", Detail: words.Capital(p.Text), Remedy: p.Remedy})
+		return append(ds, diag.Diagnostic{Severity: diag.Error, Code: p.Code,
+			Summary: fmt.Sprintf("Repository %q can't be used", r.Name), Detail: words.Capital(p.Text), Remedy: p.Remedy})
 	}
 	if r.FirstUse != nil && r.FirstUse.Root {
 		ds = append(ds, beginsOnRoot(r.Name, r.FirstUse))
 	}
 	if r.NoConditionalWrites {
 		row, _ := diag.Lookup(diag.NoConditionalWrites)
-		ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Code: row.ID, Summary: "Repository " + r.Name + " does not support locks", Detail: row.Meaning, Remedy: row.Remedy})
+		ds = append(ds, diag.Diagnostic{Severity: diag.Warning, Code: row.ID,
+			Summary: fmt.Sprintf("Repository %q does not support locks", r.Name), Detail: row.Meaning,
+			Remedy: row.Remedy})
 	}
 	return ds
 }
 
 func beginsOnRoot(repository string, first *state.FirstUse) diag.Diagnostic {
 	row, _ := diag.Lookup(diag.FirstUseOnRoot)
-	return diag.Diagnostic{Severity: diag.Warning, Code: row.ID, Summary: fmt.Sprintf("Repository %s is new and on the root file system, in %s", repository, first.Directory),
-		Detail: row.Meaning, Remedy: row.Remedy}
+	return diag.Diagnostic{Severity: diag.Warning, Code: row.ID,
+		Summary: fmt.Sprintf("Repository %q is new and on the root file system, in %s", repository, first.Directory),
+		Detail:  row.Meaning, Remedy: row.Remedy}
 }
 
 // Summary returns a line for a repository that can be used.
 func (r RepositoryCheck) Summary() string {
 	switch {
 	case r.FirstUse != nil: // of a file:// repository alone
-		return fmt.Sprintf("Repository %s (%s) works; nothing was ever stored there. If you expect backups, check the URL, and check that the disk or share is mounted.", r.Name, r.URL)
+		return fmt.Sprintf("Repository %q (%s) works; nothing was ever stored there. "+
+			"If you expect backups, check the URL, and check that the disk or share is mounted.", r.Name, r.URL)
 	case r.Backups == 0:
-		return fmt.Sprintf("Repository %s (%s) works; it has no backups of this cluster.", r.Name, r.URL)
+		return fmt.Sprintf("Repository %q (%s) works; it has no backups of this cluster.", r.Name, r.URL)
 	}
-	return fmt.Sprintf("Repository %s (%s) works; it has %s of this cluster.", r.Name, r.URL, words.Count(r.Backups, "backup", "backups"))
+	return fmt.Sprintf("Repository %q (%s) works; it has %s of this cluster.", r.Name, r.URL,
+		words.Count(r.Backups, "backup", "backups"))
 }

@@ -82,5 +82,6 @@ func refuseSeveralSwarms(ctx context.Context, repo *repository.Repository) error
 		return err
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.TwoClusters, Summary: "Several swarms have backups under this cluster's name",
-		Detail: "Their newest are " + words.List(newest) + ". Nothing was written.", Remedy: "add the ID of the backup that you want to the command"}
+		Detail: "Their newest backups are " + words.List(newest) + ". Nothing was written.",
+		Remedy: "add the ID of the backup that you want to the command"}
 }

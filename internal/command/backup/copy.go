@@ -69,12 +69,13 @@ func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) 
 	what := "unchanged"
 	switch {
 	case done.There:
-		fmt.Fprintf(s.Out, "Backup %s is already in %s, so nothing was copied.\n", done.ID, done.To)
+		fmt.Fprintf(s.Out, "Backup %s is already in repository %q, so nothing was copied.\n", done.ID, done.To)
 		return nil
 	case done.Anew:
-		what = "encrypted again"
+		what = "re-encrypted"
 	}
-	fmt.Fprintf(s.Out, "Copied backup %s from %s to %s: %d files, %s, %s.\n", done.ID, done.From, done.To, done.Objects, words.Size(done.Bytes), what)
+	fmt.Fprintf(s.Out, "Copied backup %s from repository %q to %q: %d files, %s, %s.\n", done.ID, done.From, done.To,
+		done.Objects, words.Size(done.Bytes), what)
 	return nil
 }
 
@@ -96,7 +97,7 @@ func (opts CopyOptions) check() error {
 			continue
 		}
 		if _, err := os.Stat(u.Path); err != nil { // the first release made such directories, and copies go on into them
-			return refuse("-to-url may name another directory than you mean", words.Capital(p.Text)+". Nothing was done.",
+			return refuse("-to-url may not name the directory that you mean", words.Capital(p.Text)+". Nothing was done.",
 				"if you mean that directory, create it first. Otherwise write the path as it is on this machine")
 		}
 	}
@@ -128,8 +129,9 @@ func (opts CopyOptions) source(ctx context.Context, open catalog.Catalog, id str
 	}
 	if len(places) == 0 {
 		return nil, state.Backup{}, diag.Diagnostic{Severity: diag.Error, Summary: "There is no repository to copy from",
-			Detail: fmt.Sprintf("The configuration has only %q, and -to names it.", opts.To),
-			Remedy: "add a repository block for the other one. To copy out of " + opts.To + ", use -to-url URL instead of -to"}
+			Detail: fmt.Sprintf("The configuration has only repository %q, and -to names it.", opts.To),
+			Remedy: fmt.Sprintf("add a block for the repository to copy from. "+
+				"To copy out of repository %q, use -to-url URL instead of -to", opts.To)}
 	}
 	open.Repositories = places
 	return open.FindWhole(ctx, id, func(b *state.Backup) bool { return b.Problem == nil })

@@ -32,7 +32,8 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
 	if args[0] == live && args[1] == live {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "Both sides are the running swarm", Remedy: "use a backup for one of them"}
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Both arguments are the running swarm",
+			Remedy: "use a backup for one of them"}
 	}
 	open, err := s.OpenRepositories(ctx, s.Repository, "")
 	if err != nil {
@@ -74,7 +75,7 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 		_, _ = fmt.Fprintln(s.Err, "Files are not compared. To compare them between two backups, add: -in VOLUME")
 	}
 	if slices.ContainsFunc(backup.Data, func(d state.BackupData) bool { return len(d.Databases)+len(d.Contents) > 0 }) {
-		_, _ = fmt.Fprintln(s.Err, "Rows are compared only by their number, and only where two backups have counted them.")
+		_, _ = fmt.Fprintln(s.Err, "Only row counts are compared, and only between two backups that have recorded them.")
 	}
 	return nil
 }
@@ -125,7 +126,8 @@ func (s *Commands) withinPartial(list []specdiff.Object, backups []state.Backup)
 		if !b.IsPartial() {
 			continue
 		}
-		_, _ = fmt.Fprintf(s.Err, "Backup %s holds the data of %s only. No other data are compared.\n", b.ID, words.List(b.Only))
+		_, _ = fmt.Fprintf(s.Err, "Backup %s holds the data of %s only. No other data is compared.\n", b.ID,
+			words.List(b.Only))
 		other := backups[len(backups)-1-i]
 		list = slices.DeleteFunc(list, func(o specdiff.Object) bool {
 			id := o.Kind + "." + o.Name

@@ -100,7 +100,7 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 		fmt.Fprintf(s.Out, "Wrote %s from backup %s to %s.\n", held.words(), held.backup, opts.Out)
 	}
 	if err != nil && ctx.Err() != nil {
-		return dumpError("The dump was interrupted", "It is incomplete, and no file is kept.", "run it again")
+		return dumpError("The dump was interrupted", "It is incomplete, so no file was kept.", "run the command again")
 	}
 	return err
 }
@@ -193,7 +193,8 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (held
 	stopped := stoppedSourcesNamed(b, name)
 	switch {
 	case len(found) == 0 && len(stopped) > 0:
-		remedy := "use a backup that was made while it ran, such as latest. To see all backups: requeen backup list"
+		remedy := "use a backup that was made while the server was running, such as latest. " +
+			"To see all backups: requeen backup list"
 		if id == "latest" {
 			remedy = "start the server, then make a new backup: requeen apply -backup"
 		}
@@ -202,12 +203,14 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (held
 				"their server for a dump.", remedy)
 	case len(all) == 0:
 		return heldDatabase{}, dumpError("Backup "+b.ID+" holds no database that requeen has recognised",
-			"Databases are recognised in what applications {} finds, while they run.", "to see what it holds: requeen backup show "+b.ID)
+			"requeen recognises only running databases in the data that applications {} finds.",
+			"to see what the backup holds: requeen backup show "+b.ID)
 	case len(found) == 0:
 		names := databaseNames(b, all)
 		return heldDatabase{}, dumpError(fmt.Sprintf("Backup %s holds no database %q", b.ID, name), "It holds "+words.List(names)+".", words.DidYouMean(name, names, "name one of them"))
 	case len(found) > 1:
-		return heldDatabase{}, dumpError("More than one database of backup "+b.ID+" fits", "They are "+words.List(databaseNames(b, found))+".",
+		return heldDatabase{}, dumpError("More than one database in backup "+b.ID+" matches that name",
+			"They are "+words.List(databaseNames(b, found))+".",
 			"name one of them: requeen backup dump "+b.ID+" DATABASE -out FILE")
 	}
 	found[0].repo = repo
@@ -246,7 +249,8 @@ func (h heldDatabase) words() string {
 // writeDump writes the output of a database block's command, as it was stored.
 func (h heldDatabase) writeDump(ctx context.Context, opts DumpOptions, to io.Writer) error {
 	if opts.Database != "" {
-		return dumpError("-database and -table do not apply to "+h.words(), "Its dump is written as it is.", "leave them out")
+		return dumpError("-database and -table do not apply to "+h.words(), "Its dump is written as it is.",
+			"remove those flags")
 	}
 	archive, err := h.open(ctx, h.source)
 	if err != nil {
@@ -258,7 +262,8 @@ func (h heldDatabase) writeDump(ctx context.Context, opts DumpOptions, to io.Wri
 // writeDataFile writes the file that has all the data of SQLite, Redis or Valkey.
 func (h heldDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to io.Writer) error {
 	if opts.Database != "" {
-		return dumpError("-database and -table do not apply to "+h.db.Words(), "Its data file is written as it is.", "leave them out")
+		return dumpError("-database and -table do not apply to "+h.db.Words(), "Its data file is written as it is.",
+			"remove those flags")
 	}
 	read := func(use func(io.Reader) error) error {
 		archive, err := h.open(ctx, h.source)
@@ -280,7 +285,8 @@ func (h heldDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to io
 		if count > 6 {
 			names = []string{path.Clean(h.db.Directory)}
 		}
-		return dumpError(fmt.Sprintf("The data of %s are in %d files", h.db.Words(), count), "None of them is complete alone.", "get them all: "+h.filesCommand(names...))
+		return dumpError(fmt.Sprintf("The data of %s is in %d files", h.db.Words(), count),
+			"None of them is complete on its own.", "extract them all: "+h.filesCommand(names...))
 	}
 	return read(func(archive io.Reader) error { return trial.CopyFile(to, archive, names[0]) })
 }
@@ -294,7 +300,7 @@ func (s *Commands) dumpServer(ctx context.Context, opts DumpOptions, h heldDatab
 	node, out := cmp.Or(opts.On, h.source.Node), &watchedWriter{to: to}
 	fmt.Fprintf(s.Err, "Starting %s from backup %s on %s …\n", h.db.Words(), h.backup, node)
 	err = effects.New(s.Effects()).Drills.DumpDatabase(ctx, trial.DatabaseCopy{Source: h.source, Database: h.db, Open: h.open, Nodes: []string{node}}, opts.Database, opts.Table, out)
-	summary, files := h.db.Words()+" could not be dumped", "get its files: "+h.filesCommand()
+	summary, files := h.db.Words()+" could not be dumped", "extract its files: "+h.filesCommand()
 	var failure *trial.CopyFailure
 	var unread *repoerr.Error
 	switch {
@@ -303,9 +309,10 @@ func (s *Commands) dumpServer(ctx context.Context, opts DumpOptions, h heldDatab
 	case out.err != nil:
 		return notWritten(out.err)
 	case errors.Is(err, trial.ErrNoImage):
-		return dumpError(summary, fmt.Sprintf("Node %v. The image is %s.", err, h.db.Image), "name a node that has it with -on NODE, or "+files)
+		return dumpError(summary, fmt.Sprintf("Node %v. The image is %s.", err, h.db.Image),
+			"use -on NODE to choose a node that has the image, or "+files)
 	case !errors.As(err, &failure):
-		return dumpError(summary, err.Error()+".", "fix that, or name another node that has its image with -on NODE")
+		return dumpError(summary, err.Error()+".", "try again, or use -on NODE to choose another node that has the image")
 	case opts.Database != "" && !failure.Untried:
 		files = cmp.Or(opts.splitTableAdvice(), "check the names in -database and -table, or "+files)
 	}
@@ -324,21 +331,23 @@ func (w *watchedWriter) Write(p []byte) (n int, err error) {
 }
 
 func notWritten(err error) error {
-	return dumpError("The dump can't be written", words.Sentence(err.Error()), "fix that, or name another place in -out")
+	return dumpError("The dump can't be written", words.Sentence(err.Error()),
+		"choose a writable location with enough free space for -out")
 }
 
 func isNewFile(name string) error {
 	if _, err := os.Lstat(name); err != nil {
 		return nil //nolint:nilerr // the attempt to write names any other obstacle
 	}
-	return dumpError(fmt.Sprintf("%q is there already", name), "Nothing is written over.", "name a new file in -out")
+	return dumpError(fmt.Sprintf("%q already exists", name), "requeen does not overwrite files.",
+		"name a new file in -out")
 }
 
 // writeNewFile makes a file with mode 0600, which gets its name once it is complete.
 func writeNewFile(name string, write func(io.Writer) error) error {
 	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".incomplete-*")
 	if err != nil {
-		return notWritten(fmt.Errorf("no file can be made in %s: %w", filepath.Dir(name), errors.Unwrap(err)))
+		return notWritten(fmt.Errorf("can't create a file in %s: %w", filepath.Dir(name), errors.Unwrap(err)))
 	}
 	defer func() { _, _ = file.Close(), os.Remove(file.Name()) }()
 	if err := write(file); err != nil {

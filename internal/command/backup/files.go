@@ -43,7 +43,9 @@ func (s *Commands) GetFiles(ctx context.Context, id, source string, paths []stri
 		return err
 	}
 	if out == "-" && len(paths) == 0 && !d.File {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "-out=- needs a PATH", Detail: "One file goes to the standard output.", Remedy: "name the file behind the volume"}
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-out=- needs a PATH",
+			Detail: "Only one file can be written to the standard output.",
+			Remedy: "add the file's path after the volume"}
 	}
 	stream, err := repo.OpenSource(ctx, b.ID, *d)
 	if err != nil {
@@ -108,8 +110,10 @@ func pick(paths []string) (*picks, error) {
 	for _, text := range paths {
 		pattern := path.Clean(strings.TrimLeft(text, "/"))
 		if pattern == ".." || strings.HasPrefix(pattern, "../") {
-			return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q names no file in an archive", text),
-				Detail: "It is a name as requeen backup files lists it, with * for any part of it.", Remedy: "name it as the list does"}
+			return nil, diag.Diagnostic{Severity: diag.Error,
+				Summary: fmt.Sprintf("%q is outside the volume or directory", text),
+				Detail:  "A path is relative to the volume or directory, and * matches any part of a name.",
+				Remedy:  "write the path as requeen backup files lists it"}
 		}
 		p.patterns = append(p.patterns, onlyStar.Replace(pattern))
 	}
@@ -174,8 +178,10 @@ func (p *picks) missed(id, source string) error {
 	if len(none) == 0 {
 		return nil
 	}
-	return diag.Diagnostic{Severity: diag.Error, Summary: "No file of " + source + " fits " + words.List(none),
-		Detail: "Backup " + id + " was read to its end.", Remedy: fmt.Sprintf("list what it holds: requeen backup files %s %s. To search all backups: requeen backup find NAME", id, source)}
+	return diag.Diagnostic{Severity: diag.Error, Summary: "No file in " + source + " matches " + words.List(none),
+		Detail: "All its files in backup " + id + " were searched.",
+		Remedy: fmt.Sprintf("list the files: requeen backup files %s %s. "+
+			"To search all backups: requeen backup find NAME", id, source)}
 }
 
 func (s *Commands) listEntry(e archive.Entry) error {
@@ -202,17 +208,21 @@ func (p *picks) one(entries *archive.Entries, out io.Writer) error {
 			return nil
 		}
 		if e.Kind != archive.EntryFile {
-			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is no file but a link or a device", e.Name), Detail: "It has no content of its own.", Remedy: "name the file that it leads to"}
+			return diag.Diagnostic{Severity: diag.Error,
+				Summary: fmt.Sprintf("%q is a link or a device, not a regular file", e.Name),
+				Detail:  "It has no content of its own.", Remedy: "name the file that the link points to"}
 		}
 		if first != "" {
-			return diag.Diagnostic{Severity: diag.Error, Summary: "More than one file fits", Detail: fmt.Sprintf("%q was written, and %q fits too.", first, e.Name), Remedy: "name one file, or write them all into a directory: -out DIR"}
+			return diag.Diagnostic{Severity: diag.Error, Summary: "More than one file matches",
+				Detail: fmt.Sprintf("%q was written, and %q also matches.", first, e.Name),
+				Remedy: "name one file, or write them all into a directory: -out DIR"}
 		}
 		first = e.Name
 		_, err := io.Copy(out, entries)
 		return err
 	})
 	if err != nil && first != "" {
-		return fmt.Errorf("what was written to the standard output is not to be used: %w", err)
+		return fmt.Errorf("do not use what was written to the standard output: %w", err)
 	}
 	return err
 }
@@ -246,10 +256,12 @@ func (s *Commands) unpack(p *picks, entries *archive.Entries, dir, source string
 	if err != nil {
 		return notUnpacked(dir, err, to.Undo())
 	}
-	fmt.Fprintf(s.Out, "%s of %s %s in %s.\n", words.Count(files, "file", "files"), source, words.Plural(files, "is", "are"), dir)
+	fmt.Fprintf(s.Out, "Wrote %s of %s to %s.\n", words.Count(files, "file", "files"), source, dir)
 	if left > 0 {
-		return diag.Diagnostic{Severity: diag.Error, Summary: words.Count(left, "file was", "files were") + " left out", Detail: "They are named above.",
-			Remedy: "to have them, too, restore the whole volume or directory: requeen plan -restore=latest -only=" + source}
+		return diag.Diagnostic{Severity: diag.Error,
+			Summary: words.Count(left, "file was", "files were") + " left out", Detail: "See the list above.",
+			Remedy: "to get those files too, " +
+				"restore the whole volume or directory: requeen plan -restore=latest -only=" + source}
 	}
 	return nil
 }
@@ -259,13 +271,16 @@ func notUnpacked(dir string, err, left error) error {
 	if left == nil && errors.As(err, new(*repository.PartialError)) { // the readable files are written next
 		return err
 	}
-	detail := "What was written into " + dir + " was removed again."
+	detail := "What was written into " + dir + " has been removed."
 	if left != nil {
-		detail = "What was written into " + dir + " could not be removed again: " + left.Error() + "."
+		detail = "What was written into " + dir + " could not be removed: " + left.Error() + "."
 	}
-	d := diag.Diagnostic{Severity: diag.Error, Summary: "The files could not be written", Detail: words.Sentence(err.Error()) + " " + detail, Remedy: "fix what the message names, then run it again"}
+	d := diag.Diagnostic{Severity: diag.Error, Summary: "The files could not be written",
+		Detail: words.Sentence(err.Error()) + " " + detail,
+		Remedy: "choose a writable directory with enough free space for -out"}
 	if errors.Is(err, fs.ErrExist) {
-		d.Summary, d.Remedy = "A file is there already, and nothing is written over", "name a new directory in -out"
+		d.Summary, d.Remedy = "A file already exists, and requeen does not overwrite files",
+			"name a new directory in -out"
 	}
 	var known *repoerr.Error
 	if errors.As(err, &known) {

@@ -41,7 +41,8 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	defer stop()
 	dir, name := path.Split(strings.Trim(strings.ToLower(opts.Text), "/"))
 	if name == "" {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "There is nothing to search for", Remedy: "name a part of a file's name: requeen backup find invoice"}
+		return diag.Diagnostic{Severity: diag.Error, Summary: "There is nothing to search for",
+			Remedy: "give part of a file name: requeen backup find invoice"}
 	}
 	open, err := s.OpenToRead(ctx, s.Repository)
 	if err != nil {
@@ -66,7 +67,8 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 		}
 	}
 	if len(f.skipped) > 0 {
-		_, _ = fmt.Fprintf(s.Err, "Not searched, since they are stored as streams: %s. To search one, add: -in %s\n", words.Few(f.skipped, 5), words.Argument(f.skipped[0]))
+		_, _ = fmt.Fprintf(s.Err, "These sources were not searched, because they are stored as streams: %s. "+
+			"To search one, add: -in %s\n", words.Few(f.skipped, 5), words.Argument(f.skipped[0]))
 	}
 	screen := s.Screen(s.Out)
 	screen.CheckAdvice = s.restoreChecker(ctx, nil)
@@ -201,14 +203,15 @@ func (f *fileSearch) result(backups int) error {
 	switch {
 	case f.failure != nil:
 		d.Summary, d.Remedy = words.Count(len(f.unread), "backup", "backups")+" could not be searched", "to see what is wrong: requeen backup verify "+f.unread[0]
-		d.Detail = fmt.Sprintf("The file may be in %s, too.", words.Some(f.unread))
+		d.Detail = fmt.Sprintf("The file may also be in %s.", words.Some(f.unread))
 		if ds := terminal.Explain(f.failure); len(ds) > 0 {
 			d.Code, d.Detail, d.Remedy = ds[0].Code, strings.TrimSpace(d.Detail+" "+words.Sentence(ds[0].Summary)+" "+ds[0].Detail), cmp.Or(ds[0].Remedy, d.Remedy)
 		}
 	case f.searched == 0 && f.opts.Source != "":
 		return noSource(f.opts.Source, nil)
 	case len(f.versions) == 0:
-		d.Summary, d.Detail = fmt.Sprintf("No name fits %q", f.opts.Text), words.Count(backups, "backup was", "backups were")+" searched."
+		d.Summary, d.Detail = fmt.Sprintf("No file name matches %q", f.opts.Text),
+			words.Count(backups, "backup was", "backups were")+" searched."
 		d.Remedy = "try a shorter part of the name"
 	default:
 		return nil

@@ -64,7 +64,7 @@ func TestFindListsEachVersionOnce(t *testing.T) {
 	if err := s.GetFiles(t.Context(), "0a1b23", "volume.uploads", []string{"*Mueller*"}, "-"); err != nil || out.String() != "the last word" {
 		t.Errorf("by its short ID: %q, %v", out, err)
 	}
-	for opts, want := range map[FindOptions]string{{Text: "2026/*.PDF"}: "<nil>", {Text: "2025/*.pdf"}: "No name fits", {Text: "mueller", Source: "typo"}: "No backup holds"} {
+	for opts, want := range map[FindOptions]string{{Text: "2026/*.PDF"}: "<nil>", {Text: "2025/*.pdf"}: "No file name matches", {Text: "mueller", Source: "typo"}: "No backup holds"} {
 		if err := s.FindFiles(t.Context(), opts); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%+v: %v", opts, err)
 		}

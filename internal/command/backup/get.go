@@ -100,7 +100,7 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 		_, _ = fmt.Fprintln(s.Out, terminal.ShownText(change))
 	}
 	if len(missing) > 0 {
-		s.Printf("The configuration also reads these files, which the backup lacks. Put them there first:\n")
+		s.Printf("The configuration also reads these files, which are not in the backup. Provide them first:\n")
 	}
 	for _, name := range missing {
 		s.Printf("  %s\n", terminal.ShownText(name))
@@ -113,7 +113,8 @@ func (s *Commands) showNextAfterGet(opts GetOptions, files []string) {
 	flags := workspace.AsOfFlag(s.AsOf)
 	varFiles := lists.Filter(files, schema.NeedsVarFileFlag)
 	if len(varFiles) > 1 {
-		s.Printf("The last -var-file wins, and the backup does not know their order. Correct it in this command.\n")
+		s.Printf("The last -var-file wins, and the backup does not record their order. " +
+			"Check the order in the next command.\n")
 	}
 	for _, name := range varFiles {
 		flags += " -var-file " + terminal.ShownText(words.Argument(name))
@@ -157,7 +158,8 @@ func (s *Commands) olderConfig(ctx context.Context, repo *repository.Repository,
 			continue
 		}
 		if files, err := storedConfig(ctx, repo, b); err == nil {
-			_, _ = fmt.Fprintf(s.Err, "The configuration in backup %s is damaged. Using that of the older %s.\n", damaged.ID, b.ID)
+			_, _ = fmt.Fprintf(s.Err,
+				"The configuration in backup %s is damaged. Using the one in the older backup %s.\n", damaged.ID, b.ID)
 			return b, files, nil
 		}
 	}
@@ -192,7 +194,8 @@ func (s *Commands) unverified(ctx context.Context, repo *repository.Repository, 
 	case !state.NamesBackup(asked, b.ID): // latest, or a time
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.BackupNotSigned, Summary: "The newest backup, " + b.ID + ", is not signed, but others are",
 			Detail: "Somebody who can write to the repository could have put it there, with a false configuration. Nothing was written.",
-			Remedy: "use -verify-key with the public key, and requeen takes the newest backup signed with it. Or type the ID of the backup that you want"}
+			Remedy: "pass the public key in -verify-key to get the newest backup that is signed with it. " +
+				"Or type the ID of the backup that you want"}
 	default:
 		fmt.Fprintf(s.Err, "Backup %s is not signed, but others are. Read these files before you use them.\n", b.ID)
 	}

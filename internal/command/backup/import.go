@@ -157,12 +157,14 @@ func (s *Commands) stored(ctx context.Context, p contents.Proved) (done imported
 			return err
 		}
 		b.ID, b.Suspect = idOf(p, list), raftdir.Suspect(b.Raft, before(list, b.TakenAt), false)
-		fmt.Fprintf(s.Err, "Storing it in the repository %s …\n", repo.Name())
+		fmt.Fprintf(s.Err, "Storing the backup in repository %q …\n", repo.Name())
 		if done.Backup, err = p.Store(ctx, repo, !declared.Plaintext); err != nil || declared.Identity == "" {
 			return err
 		}
 		if err := p.OpenBack(ctx, repo, &done.Backup, s.Now()); err != nil {
-			fmt.Fprintf(s.Err, "The backup is stored, but can't be decrypted with the key (identity) of %s: %s\n", repo.Name(), err)
+			fmt.Fprintf(s.Err,
+				"The backup is stored, but can't be decrypted with the key (identity) of repository %q: %s\n",
+				repo.Name(), err)
 		}
 		return nil
 	})
@@ -219,24 +221,26 @@ func ofOtherSwarm(cfg *schema.Config, repo string, list []state.Backup, id strin
 			return nil
 		}
 		if is == "" && b.Problem == nil {
-			is, where = b.SwarmID, "backups in "+repo
+			is, where = b.SwarmID, fmt.Sprintf("the backups in repository %q", repo)
 		}
 	}
 	if is == "" || is == id {
 		return nil
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.TwoClusters, Summary: "The backup is from another swarm",
-		Detail: fmt.Sprintf("It is from the swarm %s, but %s is the swarm %s (according to %s). Nothing was stored.", id, cfg.Cluster.Name, is, where),
+		Detail: fmt.Sprintf("It is from swarm %s, but cluster %q is swarm %s (according to %s). Nothing was stored.",
+			id, cfg.Cluster.Name, is, where),
 		Remedy: "import it with a separate configuration, in which the cluster block has another name: requeen -chdir=DIR backup import …"}
 }
 
 func (s *Commands) showImported(done imported, p contents.Proved) {
 	b := done.Backup
 	if done.There {
-		fmt.Fprintf(s.Out, "It is already in %s as backup %s, so nothing was stored.\n", done.Repository, b.ID)
+		fmt.Fprintf(s.Out, "This copy is already in repository %q as backup %s, so nothing was stored.\n",
+			done.Repository, b.ID)
 		return
 	}
-	fmt.Fprintf(s.Out, "Imported as backup %s into the repository %q.\n", b.ID, done.Repository)
+	fmt.Fprintf(s.Out, "Imported as backup %s into repository %q.\n", b.ID, done.Repository)
 	row := func(label, format string, args ...any) {
 		fmt.Fprintf(s.Out, "  %-8s %s\n", label, terminal.ShownText(fmt.Sprintf(format, args...)))
 	}

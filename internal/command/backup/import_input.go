@@ -49,7 +49,8 @@ func (s *Commands) takeIn(ctx context.Context, private *privatedir.Directory, fr
 }
 
 func cantOpen(err error) error {
-	d := diag.Diagnostic{Severity: diag.Error, Summary: "It can't be read", Detail: err.Error() + ".", Remedy: "check the path. With -chdir=DIR, it starts in that directory"}
+	d := diag.Diagnostic{Severity: diag.Error, Summary: "The file or directory can't be read",
+		Detail: err.Error() + ".", Remedy: "check the path. With -chdir=DIR, a relative path starts in that directory"}
 	if errors.Is(err, fs.ErrPermission) {
 		d.Remedy = "run the command as root, or as the file's owner"
 	}

@@ -35,7 +35,7 @@ func lockInstead(why, undone string, cluster clusterLocker) (lock apply.Lock, er
 	case held != nil:
 		return held, nil
 	case errors.As(err, &other):
-		return nil, locking.ExplainHeld(err, why+", so "+undone, "wait until it ends")
+		return nil, locking.ExplainHeld(err, why+", so "+undone, "wait until the other run ends")
 	case err != nil && !errors.Is(err, apply.ErrNoManager):
 		return nil, err
 	}

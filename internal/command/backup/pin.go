@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
+	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
@@ -38,7 +40,8 @@ func (s *Commands) changePin(ctx context.Context, id, is string, change func(con
 		return err
 	}
 	if is == "pinned" && !canBeRestored(&b) {
-		fmt.Fprintf(s.Err, "Warning: nobody has shown that backup %s can be restored. To check it: requeen backup verify %s\n", b.ID, b.ID)
+		fmt.Fprintf(s.Err, "Warning: backup %s is not known to be restorable. To check it: requeen backup verify %s\n",
+			b.ID, b.ID)
 	}
 	var names []string
 	var failures []error
@@ -52,7 +55,12 @@ func (s *Commands) changePin(ctx context.Context, id, is string, change func(con
 		}
 	}
 	if len(names) > 0 {
-		fmt.Fprintf(s.Out, "Backup %s is %s in %s.\n", b.ID, is, words.List(names))
+		fmt.Fprintf(s.Out, "Backup %s is %s in %s.\n", b.ID, is, describeRepositories(names))
 	}
 	return errors.Join(failures...)
+}
+
+// describeRepositories formats names for a message, such as: repositories "local" and "offsite".
+func describeRepositories(names []string) string {
+	return words.Plural(len(names), "repository ", "repositories ") + words.List(lists.Map(names, strconv.Quote))
 }

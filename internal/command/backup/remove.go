@@ -47,7 +47,8 @@ func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) e
 		return err
 	}
 	b := &r.backup
-	fmt.Fprintf(s.Out, "This removes backup %s for good from %s: taken %s ago%s.\n", b.ID, words.List(r.from), words.Age(s.Now(), b.Taken()), terminal.ShownText(r.words()))
+	fmt.Fprintf(s.Out, "This permanently removes backup %s from %s. It was taken %s ago%s.\n", b.ID,
+		describeRepositories(r.from), words.Age(s.Now(), b.Taken()), terminal.ShownText(r.words()))
 	if !s.AutoApprove {
 		stop() // an interrupt ends the question, and the program
 		cluster := open.Config.Cluster.Name
@@ -61,7 +62,7 @@ func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) e
 		if err := s.removeFrom(ctx, &r, open.Repositories[name]); err != nil {
 			return errors.Join(err, unreached)
 		}
-		fmt.Fprintf(s.Out, "Removed from %s.\n", name)
+		fmt.Fprintf(s.Out, "Removed from repository %q.\n", name)
 		r.from = slices.DeleteFunc(slices.Clone(r.from), func(n string) bool { return n == name })
 	}
 	return unreached
@@ -73,7 +74,7 @@ func removeLock(ctx context.Context, from *repository.Repository, run string, cl
 	const undone = "nothing was removed from it"
 	lock, err = copyLock(ctx, from, run, undone, cluster)
 	if full = errors.Is(err, repoerr.ErrNoSpace); full {
-		lock, err = lockInstead(fmt.Sprintf("There is no room for a lock in %s", from.URL()), undone, cluster)
+		lock, err = lockInstead(fmt.Sprintf("There is no free space for a lock in %s", from.URL()), undone, cluster)
 	}
 	return lock, full, notRemoved(err, full)
 }
@@ -148,7 +149,8 @@ func (r *removal) check(ctx context.Context) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " " + what, Detail: why + " It was not removed.", Remedy: remedy}
 	}
 	if slices.Contains(r.restores, b.ID) {
-		return refuse("is still to be restored", "A saved plan or an unfinished run of this machine restores it.", "finish the run: requeen apply; or give it up: requeen abandon; or add -force")
+		return refuse("is needed for a restore", "A saved plan or an unfinished run on this machine restores it.",
+			"finish the run: requeen apply; or abandon it: requeen abandon; or add -force")
 	}
 	var others []state.Backup // that stay
 	var copies []state.Backup // that go
@@ -173,7 +175,7 @@ func (r *removal) check(ctx context.Context) error {
 				if o.Pinned.Reason != "" {
 					why = "The reason: " + words.Sentence(o.Pinned.Reason)
 				}
-				return refuse("is pinned", why, "take the pin off first: requeen backup unpin "+b.ID)
+				return refuse("is pinned", why, "unpin it first: requeen backup unpin "+b.ID)
 			default:
 				copies = append(copies, o)
 			}
@@ -192,7 +194,8 @@ func (r *removal) check(ctx context.Context) error {
 	if r.open.Config.Backup(b.Backup) != nil {
 		remedy = "make a new one first: requeen backup run " + b.Backup + "; or " + remedy
 	}
-	return refuse("is the newest verified one of "+words.List(last), "Without it you may lose what no other backup holds.", remedy)
+	return refuse("is the newest verified backup of "+words.List(last),
+		"Without it you may lose what no other backup holds.", remedy)
 }
 
 // canBeRestored tells whether a backup was verified, and nothing is known against it.
@@ -228,9 +231,10 @@ func notRemoved(err error, full bool) error {
 	if !errors.As(err, &told) || told.Code != diag.NoClusterLock {
 		return err
 	}
-	told.Summary, told.Remedy = "The removal can't be locked", "make sure that a manager answers (requeen status), then remove the backup again"
+	told.Summary, told.Remedy = "requeen can't get a lock for the removal",
+		"make sure that a manager answers (requeen status), then remove the backup again"
 	if full {
-		told.Remedy += ". Or free a megabyte there first, in another way"
+		told.Remedy += ". Or first free a megabyte on the repository's storage by other means"
 	}
 	return told
 }

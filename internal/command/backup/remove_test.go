@@ -67,7 +67,7 @@ func TestRemoveLock(t *testing.T) {
 		"there is room":          {url: "file://" + filepath.Join(t.TempDir(), "backups")},
 		"there is none":          {url: full, held: 1, full: true},
 		"another run is at work": {url: full, refuses: &apply.HeldError{Lock: state.Lock{Number: 12}}, full: true, says: "nothing was removed"},
-		"no manager answers":     {url: full, refuses: apply.ErrNoManager, full: true, says: "free a megabyte there first"},
+		"no manager answers":     {url: full, refuses: apply.ErrNoManager, full: true, says: "first free a megabyte"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			from, err := repository.Open(t.Context(), repository.Options{URL: tt.url, Cluster: "prod", Plaintext: true})

@@ -54,13 +54,15 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 		_, _ = fmt.Fprintf(s.Err, "These backups are damaged or can't be decrypted, and are left out: %s\n", words.Some(unread))
 	}
 	if len(search.tables) == 0 {
-		return cmp.Or[error](err, diag.Diagnostic{Severity: diag.Error, Summary: "No backup has counted such a table",
-			Remedy: words.DidYouMean(opts.Text, lists.Set(search.others), "to see the tables: requeen backup show latest -all")})
+		return cmp.Or[error](err,
+			diag.Diagnostic{Severity: diag.Error, Summary: "No backup has row counts for such a table",
+				Remedy: words.DidYouMean(opts.Text, lists.Set(search.others), "to see the tables: requeen backup show latest -all")})
 	}
 	screen, shown := s.Screen(s.Out), search.sorted()
 	screen.All, screen.CheckAdvice = opts.All, s.restoreChecker(ctx, nil)
 	if len(shown) == 0 {
-		_, _ = fmt.Fprintln(s.Out, "No count shows that a table lacks most of its rows. To see the counts of one: requeen backup rows TABLE")
+		_, _ = fmt.Fprintln(s.Out, "The row counts show no table that has lost most of its rows. "+
+			"To see the counts of one table: requeen backup rows TABLE")
 	}
 	for _, h := range shown {
 		screen.TableHistory(h)

@@ -150,7 +150,7 @@ type shownBackup struct {
 func (s *Commands) contents(ctx context.Context, repo *repository.Repository, b state.Backup, reveal []string) (list []state.Spec, secrets map[string][]byte, why string, err error) {
 	remedy := "set identity in the repository block, and cluster.unlock_key if the swarm was auto-locked"
 	if cfg := s.Config().Repository(repo.Name()); cfg == nil || !workspace.CanDecrypt(s.Config(), *cfg, &b) {
-		why = "the key (identity) or the unlock key is missing, so requeen can't list its content"
+		why = "the key (identity) or the unlock key is missing, so requeen can't list the backup's contents"
 	} else if b.Problem != nil {
 		why, remedy = b.Problem.Text, "use another backup: requeen backup list"
 	}
@@ -202,7 +202,7 @@ func (s *Commands) revealed(id string, asked []string, secrets map[string][]byte
 	}
 	if len(missing) > 0 {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + id + " does not contain the secret " + words.Choices(missing),
-			Detail: "Secrets from a secret driver are in no backup.",
+			Detail: "Secrets from a secret driver are never backed up.",
 			Remedy: words.DidYouMean(missing[0], slices.Sorted(maps.Keys(secrets)), "to list its secrets: requeen backup show "+id)}
 	}
 	fmt.Fprintf(s.Err, "Warning: the output shows the value of %s. Keep it out of logs, tickets and shell histories.\n", words.Choices(asked))

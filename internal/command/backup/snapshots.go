@@ -37,7 +37,8 @@ func (s *Commands) removeWithoutRoom(ctx context.Context, repo *repository.Repos
 		return nil
 	})
 	if errors.Is(err, repoerr.ErrNoSpace) {
-		fmt.Fprintln(s.Err, "Note: its incremental data stay, since there is no room to prune them. Remove another backup, or free a megabyte there first.")
+		fmt.Fprintln(s.Err, "Note: the backup's incremental data was not deleted, because pruning needs free space. "+
+			"Remove another backup, or first free a megabyte on the repository's storage.")
 		return nil
 	}
 	return err
@@ -46,18 +47,19 @@ func (s *Commands) removeWithoutRoom(ctx context.Context, repo *repository.Repos
 // snapshotWords says what a check has proved of a source that restic holds.
 func snapshotWords(c repository.SnapshotCheck) string {
 	if c.Damage != "" {
-		return fmt.Sprintf("%s: all its data were decrypted and are whole, though %s", c.Source, c.Damage)
+		return fmt.Sprintf("%s: all its data was decrypted and is intact, though %s", c.Source, c.Damage)
 	}
 	read := fmt.Sprintf("%s: all files of its restic repository are unchanged (%s)", c.Source, words.Size(c.Bytes))
 	if c.Shares > 1 {
-		read = fmt.Sprintf("%s: share %d of %d of its restic repository is unchanged (%s); checks on %d days in a row read all, as does -read-all",
+		read = fmt.Sprintf("%s: part %d of %d of its restic repository is unchanged (%s); "+
+			"to read everything, verify on %d consecutive days or add -read-all",
 			c.Source, c.Share, c.Shares, words.Size(c.Bytes), c.Shares)
 	}
 	switch {
 	case c.Decrypted:
-		return read + "; all its data were decrypted"
+		return read + "; all its data was decrypted"
 	case c.Opened:
 		return read + "; no chunk is missing"
 	}
-	return read + "; only a check with the identity finds a missing chunk"
+	return read + "; a missing chunk can only be detected with the key (identity)"
 }

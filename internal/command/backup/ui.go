@@ -27,7 +27,8 @@ func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
 	if !ui.IsLoopback(opts.Listen) {
-		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not an address on loopback", opts.Listen), Detail: "The page hands out every file of your backups.",
+		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not a loopback address", opts.Listen),
+			Detail: "The page gives access to every file in your backups.",
 			Remedy: "use -listen=127.0.0.1:8642, and on the machine with the browser: ssh -L 8642:127.0.0.1:8642 THIS_MACHINE"}
 	}
 	store, err := s.newUIStore(ctx)
@@ -41,7 +42,8 @@ func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	page, address := ui.NewServer(store), listener.Addr().String()
 	_, port, _ := net.SplitHostPort(address)
 	_, _ = fmt.Fprintf(s.Out, "http://%s%s\n", address, page.Path())
-	_, _ = fmt.Fprintf(s.Err, "Whoever has this address can read your backups. Press Ctrl-C to end.\nFrom another machine, first: ssh -L %s:%s THIS_MACHINE\n", port, address)
+	_, _ = fmt.Fprintf(s.Err, "Anyone with this address can read your backups. Press Ctrl-C to stop.\n"+
+		"To open it from another machine, first run: ssh -L %s:%s THIS_MACHINE\n", port, address)
 	if !opts.NoBrowser {
 		openBrowser(ctx, "http://"+address+page.Ticket())
 	}

@@ -101,7 +101,7 @@ func (u *uiStore) holder(at ui.Place) (*repository.Repository, *state.Backup, st
 			return u.open.Repositories[r.Name], b, *b.Source(at.Source), nil
 		}
 	}
-	return nil, nil, state.BackupData{}, fmt.Errorf("no whole copy of backup %s holds %s", at.Backup, at.Source)
+	return nil, nil, state.BackupData{}, fmt.Errorf("no intact copy of backup %s holds %s", at.Backup, at.Source)
 }
 
 func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {

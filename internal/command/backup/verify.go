@@ -52,7 +52,7 @@ func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readA
 	if err != nil {
 		if unnoted := noteDamage(ctx, repo, b, s.Now(), err); unnoted != nil && s.AsOf == "" && !errors.Is(unnoted, fs.ErrNotExist) { // else somebody has removed it meanwhile
 			return append(diag.From(err), diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " still counts as good, because the damage could not be recorded",
-				Detail: words.Sentence(unnoted.Error()) + " Older backups may be removed for this one.",
+				Detail: words.Sentence(unnoted.Error()) + " Retention may keep it and remove older backups.",
 				Remedy: "make a new backup, or run this where requeen may write to the repository: requeen backup verify " + b.ID})
 		}
 		return err
@@ -74,8 +74,9 @@ func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readA
 		s.showVerified(b, done, unrecorded)
 	}
 	if err == nil && level != "" && level != done.Level {
-		err = diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("Backup %s passed the level %s, but not %s", b.ID, done.Level, level),
-			Detail: words.Sentence(done.Short), Remedy: "fix that, then verify it again"}
+		err = diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("Backup %s passed level %s, but not level %s",
+			b.ID, done.Level, level),
+			Detail: words.Sentence(done.Short)}
 	}
 	return err
 }
@@ -146,7 +147,7 @@ func (v verified) booted(d state.Drill, err error) verified {
 
 func (s *Commands) showVerified(b state.Backup, done verified, unrecorded string) {
 	fmt.Fprintf(s.Out, "Backup %s verified: %s\n", b.ID, done.Level)
-	fmt.Fprintf(s.Out, "  %d files are there and unchanged\n", len(b.Stored))
+	fmt.Fprintf(s.Out, "  %d files are present and unchanged\n", len(b.Stored))
 	for _, check := range done.Snapshots {
 		fmt.Fprintf(s.Out, "  %s\n", terminal.ShownText(snapshotWords(check)))
 	}
@@ -164,6 +165,6 @@ func (s *Commands) showVerified(b state.Backup, done verified, unrecorded string
 		fmt.Fprintf(s.Out, "  the result could not be recorded: %s\n", unrecorded)
 	}
 	if done.Short != "" {
-		fmt.Fprintf(s.Out, "  no further level: %s\n", done.Short)
+		fmt.Fprintf(s.Out, "  the next level was not reached: %s\n", done.Short)
 	}
 }

@@ -118,7 +118,8 @@ func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...line
 		return nil, unlisted
 	case len(ids) == 0:
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", id),
-			Detail: "No backup of cluster " + o.Config.Cluster.Name + " in these repositories has this ID.", Remedy: "to see all backups: requeen backup list"}
+			Detail: fmt.Sprintf("No backup of cluster %q in these repositories has this ID.", o.Config.Cluster.Name),
+			Remedy: "to see all backups: requeen backup list"}
 	case len(ids) > 1:
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q matches %d backups", id, len(ids)), Remedy: "type more of the ID"}
 	}
@@ -155,10 +156,12 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 			}
 		}
 		if !before.IsZero() {
-			return refuse(diag.BackupUnfit, "There is no backup from before "+words.LocalTime(before), "None that is so old can be used for this.", "to see all backups: requeen backup list")
+			return refuse(diag.BackupUnfit, "There is no backup from before "+words.LocalTime(before),
+				"No backup that old can be used for this command.", "to see all backups: requeen backup list")
 		}
 		return refuse("", `There is no backup "latest"`,
-			"These repositories contain no backup of cluster "+o.Config.Cluster.Name+" that can be used for this.", "to see all backups: requeen backup list")
+			fmt.Sprintf("These repositories contain no backup of cluster %q that this command can use.",
+				o.Config.Cluster.Name), "to see all backups: requeen backup list")
 	}
 	latest := c.Latest.Backup
 	if at := slices.IndexFunc(c.Newer, func(n lineage.Candidate) bool { return lineage.Fault(n.Backup, now) != "" }); at >= 0 {
@@ -168,7 +171,7 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 			return refuse(diag.BackupUnfit, "The newest backup is not the one that a restore would use", unusable,
 				fmt.Sprintf("instead of latest, type %s for the newest one, or %s for the one that a restore would use", b.ID, latest.ID))
 		}
-		fmt.Fprintf(o.Notes, "%s Using the older %s.\n", unusable, latest.ID)
+		fmt.Fprintf(o.Notes, "%s Using the older backup %s.\n", unusable, latest.ID)
 	}
 	if latest.IsSuspectOnlyForSources() {
 		fmt.Fprintf(o.Notes, "Backup %s has data that failed a drill: %s\n", latest.ID, words.Sentence(latest.Checked.Drill.Problem))
@@ -188,9 +191,11 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 // passedOver says why a newer usable backup is not the latest one.
 func passedOver(newer, latest *state.Backup) string {
 	if newer.Epoch == latest.Epoch {
-		return fmt.Sprintf("Backup %s has no good copy of what you asked for. Using the older %s.", newer.ID, latest.ID)
+		return fmt.Sprintf("Backup %s has no good copy of what you asked for. Using the older backup %s.",
+			newer.ID, latest.ID)
 	}
-	return fmt.Sprintf("Backup %s (made on %s) is dated later, but from another epoch. Using %s (made on %s). If that was a trial, type the other ID instead of latest.",
+	return fmt.Sprintf("Backup %s (made on %s) is dated later, but from another epoch. Using %s (made on %s). "+
+		"If that recovery was only a test, type the other ID instead of latest.",
 		newer.ID, cmp.Or(newer.Address, newer.Node), latest.ID, cmp.Or(latest.Address, latest.Node))
 }
 

@@ -92,13 +92,16 @@ func SourceIn(b *state.Backup, name string) (*state.BackupData, error) {
 	case len(found) > 1:
 		return nil, refuse(fmt.Sprintf("%q is on several nodes", name), "Backup "+b.ID+" holds each of them.", "name one of them: "+words.List(meant))
 	case len(found) == 1 && found[0].Missing:
-		return nil, refuse("Backup "+b.ID+" was made without "+found[0].ID(), "It could not be read then.", "use another backup: requeen backup list")
+		return nil, refuse("Backup "+b.ID+" was made without "+found[0].ID(),
+			"The source could not be read at that time.", "use another backup: requeen backup list")
 	case len(found) == 1:
 		return found[0], nil
 	case len(b.Data) == 0:
-		return nil, refuse("Backup "+b.ID+" holds no volume and no directory", "It holds the swarm alone.", "use another backup: requeen backup list")
+		return nil, refuse("Backup "+b.ID+" holds no volume and no directory", "It holds only the swarm.",
+			"use another backup: requeen backup list")
 	case len(ids) == 0:
-		return nil, refuse("Backup "+b.ID+" holds no volume and no directory", "It holds the swarm and images.", "use another backup: requeen backup list")
+		return nil, refuse("Backup "+b.ID+" holds no volume and no directory", "It holds only the swarm and images.",
+			"use another backup: requeen backup list")
 	}
 	return nil, refuse(fmt.Sprintf("Backup %s does not hold %q", b.ID, name), "It holds "+words.List(ids)+".", words.DidYouMean(name, ids, "name one of them"))
 }

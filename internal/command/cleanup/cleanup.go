@@ -60,7 +60,8 @@ func (s *Cleaner) CleanHosts(ctx context.Context, nodes []string, withoutCopy bo
 	}
 	if !s.AutoApprove {
 		question, answer := may.question(s.Config().Cluster.Name)
-		if err := s.Confirm(question, answer, "Nothing was deleted on the hosts of cluster "+s.Config().Cluster.Name+".", "-auto-approve"); err != nil {
+		if err := s.Confirm(question, answer, fmt.Sprintf("Nothing was deleted on the hosts of cluster %q.",
+			s.Config().Cluster.Name), "-auto-approve"); err != nil {
 			return err
 		}
 	}
@@ -115,9 +116,10 @@ func (l leftovers) words() string {
 // is in its directory sees no difference.
 func (l leftovers) question(cluster string) (question, answer string) {
 	if slices.ContainsFunc(l.asides, func(a status.Aside) bool { return a.Superseded }) {
-		return fmt.Sprintf("\nDelete %s for good? Some of it exists nowhere else. To delete it, type the cluster's name: ", l.words()), cluster
+		return fmt.Sprintf("\nPermanently delete %s? Some of the data exists nowhere else. "+
+			"To delete it, type the cluster's name: ", l.words()), cluster
 	}
-	return fmt.Sprintf("\nDelete %s of cluster %s for good? Type \"yes\" to do it: ", l.words(), cluster), "yes"
+	return fmt.Sprintf("\nPermanently delete %s of cluster %q? Type \"yes\" to do it: ", l.words(), cluster), "yes"
 }
 
 func (l leftovers) write(out io.Writer) error {
@@ -152,7 +154,8 @@ func (s *Cleaner) removeLeftovers(ctx context.Context, st *state.State, may left
 		locking.Request{Run: "host cleanup", Repositories: repositories})
 	defer release()
 	if err != nil {
-		return locking.ExplainHeld(err, "It may need these files, so nothing was deleted", "wait until it ends")
+		return locking.ExplainHeld(err, "That run may need these files, so nothing was deleted",
+			"wait until the other run ends")
 	}
 	again, err := s.observeHolders(ctx)
 	if err != nil {
@@ -183,14 +186,15 @@ type remover struct {
 
 func (r remover) aside(ctx context.Context, a status.Aside) error {
 	if !slices.ContainsFunc(r.still.asides, func(b status.Aside) bool { return a.Node == b.Node && a.Path == b.Path }) {
-		fmt.Fprintf(r.s.Err, "%s: %s has changed in the meantime, so it stays.\n", a.Node, a.Path)
+		fmt.Fprintf(r.s.Err, "%s: %s has changed in the meantime, so it was kept.\n", a.Node, a.Path)
 		return nil
 	}
 	aside := restore.Aside{Cluster: r.s.Config().Cluster.Name, Token: r.token, Node: a.Node, Host: *r.seen.Host(a.Node), Path: a.Path, Restore: a.Restore, Place: a.DataOf}
 	if a.DataOf != "" && a.Superseded {
 		file, err := r.world.Restores.ExcludedFileIn(ctx, aside, execution.ExcludedPatterns(cluster.Join(r.s.Config(), r.seen), aside))
 		if file != "" {
-			_, err = fmt.Fprintf(r.s.Err, "%s: %s stays: it has files that backups leave out, such as %q. Move them back to %s, or delete them by hand.\n", a.Node, a.Path, file, a.DataOf)
+			_, err = fmt.Fprintf(r.s.Err, "%s: %s was kept: it has files that backups leave out, such as %q. "+
+				"Move them back to %s, or delete them by hand.\n", a.Node, a.Path, file, a.DataOf)
 		}
 		if file != "" || err != nil {
 			return err
@@ -198,7 +202,7 @@ func (r remover) aside(ctx context.Context, a status.Aside) error {
 	}
 	needed, err := r.world.Restores.RemoveUnneeded(ctx, aside)
 	if needed != "" {
-		_, err = fmt.Fprintf(r.s.Err, "%s: %s stays: %s.\n", a.Node, a.Path, needed)
+		_, err = fmt.Fprintf(r.s.Err, "%s: %s was kept: %s.\n", a.Node, a.Path, needed)
 	}
 	if needed != "" || err != nil {
 		return err
@@ -208,7 +212,7 @@ func (r remover) aside(ctx context.Context, a status.Aside) error {
 
 func (r remover) holder(ctx context.Context, h status.Holder) error {
 	if !slices.ContainsFunc(r.still.holders, func(b status.Holder) bool { return h.Node == b.Node && h.ID == b.ID }) {
-		fmt.Fprintf(r.s.Err, "%s: %s has changed in the meantime, so it stays.\n", h.Node, h.Name)
+		fmt.Fprintf(r.s.Err, "%s: %s has changed in the meantime, so it was kept.\n", h.Node, h.Name)
 		return nil
 	}
 	kept, err := r.world.Recoveries.ReleaseVolumes(ctx, recovery.Holder{Cluster: r.s.Config().Cluster.Name, Token: r.token, Node: h.Node, Host: *r.seen.Host(h.Node), VolumeHolder: h.VolumeHolder})
@@ -216,11 +220,12 @@ func (r remover) holder(ctx context.Context, h status.Holder) error {
 	case err != nil:
 		return err
 	case kept != "":
-		fmt.Fprintf(r.s.Err, "%s: %s stays: %s.\n", h.Node, h.Name, kept)
+		fmt.Fprintf(r.s.Err, "%s: %s was kept: %s.\n", h.Node, h.Name, kept)
 		return nil
 	}
 	return r.removed(map[string]any{"type": "removed", "node": h.Node, "container": h.Name, "volumes_left": h.Volumes},
-		fmt.Sprintf("%s: deleted the container %s; its volumes stay: %s.", h.Node, h.Name, strings.Join(h.Volumes, ", ")))
+		fmt.Sprintf("%s: deleted the container %s; its volumes were kept: %s.", h.Node, h.Name,
+			strings.Join(h.Volumes, ", ")))
 }
 
 func (r remover) removed(line map[string]any, text string) error {

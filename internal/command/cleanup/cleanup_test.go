@@ -14,7 +14,7 @@ func TestWhoseLeftoversGo(t *testing.T) {
 	if _, answer := (leftovers{asides: []status.Aside{copied, bare}}).question("production"); answer != "production" {
 		t.Errorf("what is nowhere else goes after %q", answer)
 	}
-	if question, answer := (leftovers{asides: []status.Aside{copied}}).question("production"); answer != "yes" || !strings.Contains(question, "cluster production") {
+	if question, answer := (leftovers{asides: []status.Aside{copied}}).question("production"); answer != "yes" || !strings.Contains(question, `cluster "production"`) {
 		t.Errorf("%q is answered by %q", question, answer)
 	}
 }

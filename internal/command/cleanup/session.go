@@ -36,6 +36,7 @@ func (s *Cleaner) checkNoInterruptedRun() error {
 	}
 	row, _ := diag.Lookup(diag.UnfinishedRun)
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.UnfinishedRun, Summary: row.Title,
-		Detail: "What it set aside may still be needed, so nothing was deleted. Its journal is in " + runs[0].Dir + ".",
+		Detail: "The run may still need what it set aside, so nothing was deleted. Its journal is in " +
+			runs[0].Dir + ".",
 		Remedy: workspace.InterruptedRunRemedy}
 }

@@ -156,10 +156,10 @@ func (d *drillRun) begin(ctx context.Context) (err error) {
 	h, isKnown := d.outer.Host(d.proof.Node)
 	declared := d.outer.Config().Node(d.proof.Node)
 	if !isKnown || declared == nil {
-		return errors.New("the configuration has no connection to a node for it")
+		return errors.New("the configuration has no connection to a node that could run the drill")
 	}
 	if d.mostBytes > 0 && bytes > d.mostBytes {
-		return fmt.Errorf("its %s are more than a week of gigabytes_per_day", words.DecimalSize(bytes))
+		return fmt.Errorf("its data (%s) is more than gigabytes_per_day allows in a week", words.DecimalSize(bytes))
 	}
 	d.progress("Starting %s from backup %s (%s) in a sandbox on %s …", words.List(d.applications()), b.ID, words.DecimalSize(bytes), d.proof.Node)
 	for _, note := range d.subject.Without {
@@ -173,7 +173,8 @@ func (d *drillRun) begin(ctx context.Context) (err error) {
 	began := time.Now()
 	if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil && time.Since(began) > slowStart {
 		if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil {
-			return fmt.Errorf("%s may be too slow or too busy, since two tries have failed: %w", d.proof.Node, err)
+			return fmt.Errorf("%s may be too slow or too busy, since two attempts to start the sandbox failed: %w",
+				d.proof.Node, err)
 		}
 	}
 	if err == nil {

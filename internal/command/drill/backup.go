@@ -73,7 +73,7 @@ func Failure(cfg *schema.Config, b state.Backup, drill state.Drill) error {
 		detail, first := words.Sentence(drill.Problem), ""
 		for _, d := range drill.Data {
 			if d.Problem != "" {
-				first = "look whether " + d.Source + " is healthy where it is used, then "
+				first = "check whether " + d.Source + " is healthy in production, then "
 			}
 			if d.Problem != "" && d.Said != "" {
 				detail += fmt.Sprintf(" The command of %s wrote: %s", d.Source, d.Said)
@@ -87,9 +87,10 @@ func Failure(cfg *schema.Config, b state.Backup, drill state.Drill) error {
 	}
 	commands := drillCommands(cfg, b)
 	for _, d := range drill.Data {
-		summary, remedy := d.Source+" of backup "+b.ID+" could not be checked", "fix that, or use another node with -on"
+		summary, remedy := d.Source+" of backup "+b.ID+" could not be checked",
+			"try again, or choose another node with -on"
 		if d.Files == 0 {
-			summary, remedy = d.Source+" of backup "+b.ID+" could not be read", "fix that, then test it again"
+			summary, remedy = d.Source+" of backup "+b.ID+" could not be read", "once it can be read, run the drill again"
 		} else if !slices.ContainsFunc(commands, func(c apply.DrillCommand) bool { return c.Source == d.Source }) {
 			continue
 		}
@@ -99,8 +100,10 @@ func Failure(cfg *schema.Config, b state.Backup, drill state.Drill) error {
 	}
 	for _, db := range drill.Databases() {
 		if !db.Started && db.Untried == "" {
-			return diag.Diagnostic{Severity: diag.Error, Summary: view.DrilledDatabase(db), Detail: "In backup " + b.ID + " it said: " + diag.Hide(db.Said),
-				Remedy: "if it needs settings or modules of its service, a drill can't judge it. Otherwise make a new backup now, and test that one: requeen apply -backup"}
+			return diag.Diagnostic{Severity: diag.Error, Summary: view.DrilledDatabase(db),
+				Detail: "Its output with the data of backup " + b.ID + ": " + diag.Hide(db.Said),
+				Remedy: "if the database needs its service's settings or modules, a drill can't check it. " +
+					"Otherwise make a new backup now, and test that one: requeen apply -backup"}
 		}
 	}
 	return nil
@@ -179,7 +182,7 @@ var drillReached = func(_ string) {}
 
 var drillStages = map[string]string{
 	"fetch":            "Reading the backup for",
-	drill.StageBoot:    "Starting a second Docker on",
+	drill.StageBoot:    "Starting a second Docker daemon on",
 	drill.StageCompare: "Checking the restored swarm on",
 	drill.StageData:    "Unpacking the data on",
 }

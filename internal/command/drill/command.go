@@ -42,7 +42,8 @@ func (o Options) check() error {
 }
 
 var errKeepsOne = diag.Diagnostic{Severity: diag.Error, Summary: "-keep needs exactly one application",
-	Detail: "The applications that it depends on start with it.", Remedy: "name it: -only=application.NAME"}
+	Detail: "The applications that it depends on are started automatically.",
+	Remedy: "name the application: -only=application.NAME"}
 
 // DrillLine is the result for one application, as a line of backup drill -json.
 type DrillLine struct {
@@ -75,7 +76,7 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 	for _, part := range o.Only {
 		if !state.Includes([]string{part}, held...) {
 			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " does not hold " + part,
-				Detail: "It has " + cmp.Or(words.Few(held, 50), "no application") + ".",
+				Detail: "It holds " + cmp.Or(words.Few(held, 50), "no application") + ".",
 				Remedy: words.DidYouMean(part, state.ApplicationParts(held), "name one of those, or another backup: requeen backup list")}
 		}
 	}
@@ -118,9 +119,10 @@ func (s *Driller) showProof(p DrillLine) (status error) {
 	if p.Checked != "" {
 		text = "is proved: " + p.Checked
 	}
-	text = fmt.Sprintf("%s %s.\nIt came back from backup %s in %s.", p.Application, text, p.Backup, words.Span(p.Took.Round(time.Second)))
+	text = fmt.Sprintf("%s %s.\nIt was restored from backup %s in %s.", p.Application, text, p.Backup,
+		words.Span(p.Took.Round(time.Second)))
 	if p.Result != state.Proved {
-		verb := map[string]string{state.ProofFailed: "failed", state.NotJudged: "is not judged by"}[p.Result]
+		verb := map[string]string{state.ProofFailed: "failed", state.NotJudged: "could not be judged in"}[p.Result]
 		text, status = fmt.Sprintf("%s %s the drill of backup %s: %s", p.Application, verb, p.Backup, words.Sentence(p.Reason)), terminal.ExitStatus(diag.ExitError)
 	}
 	if s.JSON {
@@ -128,10 +130,11 @@ func (s *Driller) showProof(p DrillLine) (status error) {
 	}
 	text = strings.Join(append([]string{text}, p.Log...), "\n  ")
 	if p.Result == state.ProofFailed {
-		text += "\nIf it fails in production too, fix that and make a new backup.\nTo try an older backup:\n  requeen backup drill ID -only=application." + p.Application
+		text += "\nIf it fails in production too, repair it there and make a new backup.\nTo try an older backup:\n" +
+			"  requeen backup drill ID -only=application." + p.Application
 	}
 	if len(p.Ports) > 0 {
-		text += "\n\nThe test copy runs until you press Ctrl-C. Changes in it are thrown away."
+		text += "\n\nThe test copy runs until you press Ctrl-C. Any changes to it will be discarded."
 	}
 	for _, port := range p.Ports {
 		text += fmt.Sprintf("\n  %s  port %d of %s", port.Address, port.Port, port.Name)
@@ -155,7 +158,8 @@ func (d *drillRun) serve(ctx context.Context) error {
 	}
 	status := d.outer.showProof(line)
 	if len(line.Ports) == 0 {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "No test copy is kept", Detail: "Nothing of " + d.Application + " listens on a TCP port.",
+		return diag.Diagnostic{Severity: diag.Error, Summary: "The test copy was not kept",
+			Detail: "No container of " + d.Application + " listens on a TCP port.",
 			Remedy: "to read its files: requeen backup files " + d.Backup.ID}
 	}
 	select {
@@ -165,5 +169,7 @@ func (d *drillRun) serve(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return status
 	}
-	return diag.Diagnostic{Severity: diag.Error, Summary: "The test copy has ended", Detail: words.Sentence(words.Capital(d.sandbox.Shortage())), Remedy: "start it again, or on another node: -on NODE"}
+	return diag.Diagnostic{Severity: diag.Error, Summary: "The test copy has stopped",
+		Detail: words.Sentence(words.Capital(d.sandbox.Shortage())),
+		Remedy: "start it again, or choose another node: -on NODE"}
 }

@@ -68,9 +68,10 @@ func unopened(err error) *objection {
 func (d *drillRun) obstacle() *objection {
 	switch s := d.subject; {
 	case len(s.Missing) > 0:
-		return &objection{result: state.ProofFailed, reason: "the backup lacks " + words.Some(s.Missing), isCertain: true, isIncomplete: true}
+		return &objection{result: state.ProofFailed, reason: "the backup does not contain " + words.Some(s.Missing),
+			isCertain: true, isIncomplete: true}
 	case len(s.Unstored) > 0:
-		return notJudged(`a drill reaches no registry, and the backup does not hold %s. To store all images: applications { images = "all" }`, words.Some(s.Unstored))
+		return notJudged(`a drill can't reach a registry, and the backup does not hold %s. To store all images: applications { images = "all" }`, words.Some(s.Unstored))
 	case slices.Contains(d.applications(), d.Application):
 		return nil
 	case len(s.NotStarted) > 0:
@@ -96,7 +97,7 @@ func (d *drillRun) unrestored(ctx context.Context, err error) *objection {
 	case hasFinished && len(notBack.Members) > 0:
 		found = d.unserved(notBack.Members)
 	case told.Code == diag.NoRoom:
-		found = notJudged("%s has too little room", d.proof.Node)
+		found = notJudged("%s has too little free space", d.proof.Node)
 	case isDamage(err):
 		found = unopened(err)
 	default:
@@ -217,7 +218,7 @@ func (d *drillRun) dialer(name string, port int) func(context.Context) (net.Conn
 	return func(ctx context.Context) (net.Conn, error) {
 		running, err := d.world.Drills.RunningContainers(ctx, d.proof.Node)
 		if len(running[name]) == 0 {
-			return nil, errors.Join(err, errors.New(name+" does not run"))
+			return nil, errors.Join(err, errors.New(name+" is not running"))
 		}
 		return d.sandbox.DialPort(ctx, running[name][0], port)
 	}
@@ -248,9 +249,9 @@ func fetchPage(ctx context.Context, dial func(context.Context) (net.Conn, error)
 	page, err := io.ReadAll(io.LimitReader(response.Body, 8<<20))
 	switch {
 	case response.StatusCode/100 != 2:
-		return fmt.Errorf("%s answers %s", request.URL.Path, response.Status)
+		return fmt.Errorf("%s returns %s", request.URL.Path, response.Status)
 	case err == nil && !strings.Contains(string(page), text):
-		return fmt.Errorf("%s answers without %q", request.URL.Path, text)
+		return fmt.Errorf("%s returns a page without %q", request.URL.Path, text)
 	}
 	return err
 }
@@ -276,7 +277,7 @@ var offline = regexp.MustCompile(`(?i)network is unreachable|network unreachable
 
 func weighed(found *objection, logs map[string][]string, notStarted []string) *objection {
 	if found == nil && len(notStarted) > 0 {
-		return notJudged("%s. The rest came back", words.Some(notStarted))
+		return notJudged("%s. The rest started", words.Some(notStarted))
 	}
 	if found == nil || len(found.culprits) == 0 {
 		return found

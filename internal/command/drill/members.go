@@ -19,7 +19,8 @@ func (d *drillRun) unserved(members []string) *objection {
 		culprits[i].IsDatabase = false
 	}
 	members = lists.Set(members)
-	return failureOf(words.Some(members)+words.Plural(len(members), " does not serve in its store", " do not serve in their store"), culprits...)
+	return failureOf(words.Some(members)+words.Plural(len(members), " is not a working member of its replicated store",
+		" are not working members of their replicated store"), culprits...)
 }
 
 // withoutPartialStores returns the drill's data, in which no source is a member of a store that the drill starts only in
@@ -33,7 +34,8 @@ func (d *drillRun) withoutPartialStores() []state.BackupData {
 		if len(started) == 0 || len(started) == store.Size() {
 			continue
 		}
-		d.progress("  it is not checked whether the members of %s serve: a drill starts %d of %d", store.Words(), len(started), store.Size())
+		d.progress("  the members of %s are not checked, because a drill starts only %d of %d", store.Words(),
+			len(started), store.Size())
 		for i := range data {
 			if store.Has(data[i].ID()) {
 				data[i].Member = &state.Membership{Label: state.NoStore}

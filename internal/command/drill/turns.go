@@ -163,9 +163,9 @@ func whyClosed(ctx context.Context, repo *repository.Repository, b state.Backup)
 		case err == nil:
 			_ = in.Close()
 		case errors.Is(err, repoerr.ErrWrongIdentity) && o.Shared:
-			return "the schedule can't open the images of earlier runs without incremental = true"
+			return "the schedule can't decrypt the images of earlier runs without incremental = true"
 		case errors.Is(err, repoerr.ErrWrongIdentity):
-			return "the schedule can't open a backup that an earlier run has begun"
+			return "the schedule can't decrypt a backup that an earlier run started"
 		}
 	}
 	return ""

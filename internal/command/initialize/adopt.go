@@ -136,8 +136,9 @@ func (m *maker) cluster() {
 	autolock := s.Autolock
 	c := schema.Cluster{Name: m.in.Name, ID: s.ID, Autolock: &autolock, StrictStatus: true}
 	if autolock {
-		m.comment("cluster "+m.in.Name, "The swarm is auto-locked. Its unlock key is needed only when no live manager can\n"+
-			"tell it; give it then as unlock_key = env(\"UNLOCK_KEY\"), never as a text here.")
+		m.comment("cluster "+m.in.Name,
+			"The swarm is auto-locked. Its unlock key is needed only when no running manager can\n"+
+				"provide it. In that case set unlock_key = env(\"UNLOCK_KEY\"); never write the key here.")
 	}
 	if have := s.Settings; have != nil {
 		v := *have
@@ -198,14 +199,14 @@ func (m *maker) repository() {
 	}
 	if len(r.Recipients) == 0 {
 		m.comment("repository "+repositoryName, "Fill in recipients = [\"age1…\"]: requeen keygen -out requeen-identity.txt prints one.\n"+
-			"Keep that file off the swarm: without it no backup can be opened.")
+			"Keep that file off the swarm: without it no backup can be decrypted.")
 	}
 	m.out.Config.Repositories = []schema.Repository{r}
 	m.out.Config.Backups = []schema.Backup{{Name: backupName, Repository: repositoryName, MaxAge: backupMaxAge,
 		From: schema.FromFollower, Consistency: schema.ConsistencyLive,
 		Applications: &schema.Applications{Images: schema.ImagesLocal, Timeout: schema.DefaultDataTimeout}}}
-	m.comment("backup "+backupName, "applications {} takes the volumes, bind mounts and images that services and\n"+
-		"containers use, found anew at each run. To leave some out: exclude = [\"volume.NAME\"]")
+	m.comment("backup "+backupName, "applications {} backs up the volumes, bind mounts and images that services and\n"+
+		"containers use, as found at each run. To leave some out: exclude = [\"volume.NAME\"]")
 	m.incremental(&m.out.Config.Backups[0])
 	m.nights(&m.out.Config.Backups[0])
 }
@@ -213,7 +214,7 @@ func (m *maker) repository() {
 // recovery allows every kind of recovery, so that none begins with an edit.
 func (m *maker) recovery() {
 	m.out.Config.Recovery = &schema.Recovery{Allow: []string{schema.AllowForceNewCluster, schema.AllowRestore, schema.AllowStart, schema.AllowUnlock}}
-	m.comment("recovery", "What a plan may propose when the swarm is down. It picks the mildest that works:\n"+
+	m.comment("recovery", "What a plan may propose when the swarm is down. It picks the least disruptive that works:\n"+
 		"  start              start Docker on the managers\n"+
 		"  unlock             give them the unlock key\n"+
 		"  force_new_cluster  make a new cluster from a surviving manager; needs approval\n"+

@@ -149,7 +149,7 @@ func TestNodes(t *testing.T) {
 			h := in.Hosts["w1id"]
 			h.SwarmDir.AdvertiseAddr, h.Engine.NodeAddr = "", ""
 			in.Hosts["w1id"] = h
-		}, func(*testing.T, initialize.Adopted) {}, "Two nodes have one address"},
+		}, func(*testing.T, initialize.Adopted) {}, "Two nodes have the same address"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := observed()

@@ -61,10 +61,11 @@ func (m *maker) swarmOnDisks() state.Swarm {
 		switch {
 		case taken[address]:
 		case address == "" && !n.Votes():
-			m.warn("A node is left out", fmt.Sprintf("No disk has the address of the %s.", describe(n)), "Add a node block for it after the recovery.")
+			m.warn("A node is left out", fmt.Sprintf("No host's disk records the address of the %s.", describe(n)),
+				"Add a node block for it after the recovery.")
 		case SwarmID(&h) != "" && SwarmID(&h) != s.ID:
 			m.warn("A node is left out", fmt.Sprintf("The host of the %s is now in another swarm, %s.", describe(n), SwarmID(&h)),
-				"If that is the swarm that you want, run init with -from on that host, and another -out.")
+				"If that is the swarm that you want, run init again with -from set to that host, and a different -out.")
 		case h.Fresh() && !n.Votes(): // it has left, and the quorum does not depend on it
 		default:
 			taken[address] = true
@@ -128,6 +129,7 @@ func (m *maker) clusterOnDisks() {
 // warnOfLeftManager says what a plan does with a manager that has left a swarm which still counts it.
 func (m *maker) warnOfLeftManager(name string) {
 	m.comment("node "+name, "It has left the swarm.")
-	m.warn("A manager has left the swarm", fmt.Sprintf("%s is in no swarm, but still counts for the quorum. The recovery lets it join again.", name),
+	m.warn("A manager has left the swarm",
+		fmt.Sprintf("%s is not in any swarm, but still counts towards the quorum. The recovery will rejoin it.", name),
 		"To keep it out, delete its node block before you plan.")
 }

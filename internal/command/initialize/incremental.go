@@ -18,10 +18,10 @@ func (m *maker) incremental(b *schema.Backup) {
 	}
 	b.Incremental, b.Applications.PauseMax = true, schema.DefaultPauseMax
 	m.comment(block, "incremental stores only what has changed, with restic. Containers whose files change\n"+
-		"meanwhile are paused briefly. To never pause them: applications { consistency = \"live\" }")
+		"during a backup are paused briefly. To never pause them: applications { consistency = \"live\" }")
 	b.Applications.Images = schema.ImagesAll
-	m.comment(block, "images = \"all\" lets a recovery work without any registry. That takes room for each\n"+
-		"image in use, once. To store only those that no registry has: images = \"local\"")
+	m.comment(block, "images = \"all\" lets a recovery work without any registry. Each image in use\n"+
+		"is stored once. To store only those that no registry has: images = \"local\"")
 }
 
 func (m *maker) resticLack() state.ResticLack {

@@ -21,12 +21,13 @@ func (m *maker) nights(b *schema.Backup) {
 	block, hourly := "backup "+b.Name, hourlyRetention(m.in.Schedule)
 	if m.in.IsUnused && !m.in.ForRecovery {
 		b.Keep = &schema.Keep{Last: 3, Hourly: hourly, Daily: 7, Weekly: 4, Monthly: 6, TimeZone: schema.DefaultTimeZone}
-		m.comment(block, "keep says which backups stay. The others are deleted after each new one.")
+		m.comment(block, "keep selects the backups to retain. The others are deleted after each new one.")
 	} else {
-		m.comment(block, "The repository may have backups already, or be a disk that is not mounted.\nSo there is no keep block, and none is deleted.\n"+
+		m.comment(block, "The repository may have backups already, or be a disk that is not mounted.\n"+
+			"So there is no keep block, and no backup is deleted.\n"+
 			"To limit their number: keep { daily = 30 }")
 		if hourly > 0 {
-			m.comment(block, fmt.Sprintf("Give that block the line hourly = %d too, so that the last day's backups stay.", hourly))
+			m.comment(block, fmt.Sprintf("Also add hourly = %d to that block, to keep the last day's backups.", hourly))
 		}
 	}
 	if m.in.Schedule != nil {
@@ -72,6 +73,7 @@ func (m *maker) schedule(b *schema.Backup) {
 	m.comment("backup "+b.Name, "schedule puts a timer on "+s.On+". authorize gives it an ssh key for "+reached+".")
 	if b.Incremental { // else the schedule can't open the images that earlier runs have stored
 		b.DrillBudget = &schema.DrillBudget{Time: 5 * time.Minute, Gigabytes: schema.DefaultDrillGigabytes}
-		m.comment("backup "+b.Name, "drill starts a few applications a day from the new backup, in isolation.\nIt downloads their data, which some storages charge for.")
+		m.comment("backup "+b.Name, "drill starts a few applications a day from the new backup, in isolation.\n"+
+			"It downloads their data, which some providers charge for.")
 	}
 }

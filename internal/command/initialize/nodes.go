@@ -35,8 +35,10 @@ func (m *maker) ghost(n state.SwarmNode, all []state.SwarmNode) bool {
 	}
 	for _, o := range all {
 		if o.ID != n.ID && o.Hostname == n.Hostname && o.Ready() {
-			m.warn("An entry of the swarm is left out", fmt.Sprintf("The %s is down, and %s is ready under the same hostname: it is what a node left behind that joined anew.", describe(n), o.ID),
-				"Remove it if that is so: docker node rm --force "+n.ID)
+			m.warn("An entry of the swarm is left out",
+				fmt.Sprintf("The %s is down, and %s is ready under the same hostname: "+
+					"the entry was probably left behind when the node rejoined.", describe(n), o.ID),
+				"If so, remove the entry: docker node rm --force "+n.ID)
 			return true
 		}
 	}
@@ -102,14 +104,16 @@ func (m *maker) node(name string, n state.SwarmNode) {
 	}
 	m.out.IDs[name] = n.ID
 	if out.Address == "" {
-		m.fail(name, "The address of a node is not known", fmt.Sprintf("The swarm does not tell the address of the %s, and its host could not be asked.", describe(n)),
+		m.fail(name, "The address of a node is not known",
+			fmt.Sprintf("The swarm does not report the address of the %s, and its host could not be reached.",
+				describe(n)),
 			"Bring the node back, or remove it (docker node rm), and run init again; or write its node block by hand.")
 		return
 	}
 	out.Engine = m.engine(h)
 	out.Connection = m.connection(name, n, h, out.Address)
 	if !n.Ready() && n.Status != "" {
-		m.comment("node "+name, "The swarm calls it "+n.Status+".")
+		m.comment("node "+name, "The swarm reports this node as "+n.Status+".")
 	}
 	m.out.Config.Nodes = append(m.out.Config.Nodes, out)
 }
@@ -178,7 +182,9 @@ func (m *maker) connection(name string, n state.SwarmNode, h state.Host, address
 	}
 	if n.Role == schema.RoleManager {
 		m.comment("node "+name, "Not reached: "+why)
-		m.warn("A manager could not be reached", fmt.Sprintf("%s: %s. Its connection is a guess, and a plan calls it unreachable.", name, why), m.unreachedRemedy(h))
+		m.warn("A manager could not be reached",
+			fmt.Sprintf("%s: %s. Its connection is a guess, and a plan will report it as unreachable.", name, why),
+			m.unreachedRemedy(h))
 		return c
 	}
 	m.comment("node "+name, "Not reached: "+why)
@@ -193,9 +199,10 @@ func (m *maker) unreachedRemedy(h state.Host) string {
 	case h.Problem != nil && h.Problem.Code != diag.HostUnreachable && h.Problem.Remedy != "":
 		return h.Problem.Remedy
 	case m.in.FromDisks && !h.Answers:
-		return "If it runs, correct connection in its node block. If it is gone for good, make sure that it stays off. By applying the plan you confirm that."
+		return "If it is running, correct the connection in its node block. " +
+			"If it is gone for good, make sure that it stays off. By applying the plan you confirm that."
 	}
-	return "Correct connection in its node block."
+	return "Correct the connection in its node block."
 }
 
 // sameAddress refuses two entries with one address, which no configuration can
@@ -204,7 +211,8 @@ func (m *maker) sameAddress() {
 	first := map[string]string{}
 	for _, n := range m.out.Config.Nodes {
 		if other, taken := first[n.Address]; taken {
-			m.fail(n.Name, "Two nodes have one address", fmt.Sprintf("The swarm tells the address %s of %s and of %s.", n.Address, other, n.Name),
+			m.fail(n.Name, "Two nodes have the same address",
+				fmt.Sprintf("The swarm reports the address %s for both %s and %s.", n.Address, other, n.Name),
 				"Remove the entry that is gone (docker node ls shows which is down; docker node rm), and run init again.")
 			continue
 		}

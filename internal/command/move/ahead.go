@@ -26,13 +26,16 @@ func (s *mover) copyAhead(ctx context.Context, p *plan.Plan) error {
 	}
 	m := cluster.Join(g.before.Config(), g.before.latest()).Moves.DeclaredMove()
 	if m == nil || g.before.moveRecord().IsOpen() {
-		return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveUnfit, Summary: "Nothing was copied ahead", Detail: "The swarm has changed since the plan was made.", Remedy: "requeen apply"}
+		return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveUnfit,
+			Summary: "Nothing was copied ahead of the cut-over",
+			Detail:  "The swarm has changed since the plan was made.", Remedy: "requeen apply"}
 	}
-	s.Sayf("\nThe copy ahead to %s follows.\n", words.Some(m.Targets()))
+	s.Sayf("\nCopying the data to %s ahead of the cut-over.\n", words.Some(m.Targets()))
 	if _, err := g.copyAndCheck(ctx, &m.Move); err != nil {
 		return err
 	}
-	s.Sayf("\nNothing runs on the new side yet. To copy what changes, apply again. To move:\n$ %s\n", view.Typed(s.Chdir, "apply -cut-over"))
+	s.Sayf("\nNothing runs on the new nodes yet. To copy later changes, apply again. To move:\n$ %s\n",
+		view.Typed(s.Chdir, "apply -cut-over"))
 	return nil
 }
 

@@ -27,7 +27,7 @@ func (c *cutOver) setOldCopiesAside(ctx context.Context, m *state.Move, moved *c
 	for _, planned := range c.reviewed.Move.SetAside {
 		old := state.MovedCopy(planned)
 		if why := moved.Moves.ReasonToKeepOldCopy(m, old); why != "" {
-			c.note(fmt.Sprintf("leaves %s as it is, because %s", old, why))
+			c.note(fmt.Sprintf("%s is left in place, because %s", old, why))
 			continue
 		}
 		at := ports.Shape{Cluster: moved.Declared.Cluster.Name, Node: old.Node, Token: token, Host: moved.Membership.Node(old.Node).Host}

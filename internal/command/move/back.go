@@ -33,8 +33,10 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 		if answers(st, name) {
 			reached = append(reached, name)
 		} else if !slices.Contains(c.areOff, name) {
-			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Node: name, Summary: "Docker on " + name + " does not answer, so the applications may run there",
-				Detail: "The old side stays stopped.", Remedy: "Bring it back, then: requeen abandon. If that host is off and stays off: requeen abandon -move"}
+			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Node: name,
+				Summary: "Docker on " + name + " does not answer, so the applications may still be running there",
+				Detail:  "The applications stay stopped on the old nodes.", Remedy: "Bring Docker on " + name +
+					" back, then: requeen abandon. If that host is off and stays off: requeen abandon -move"}
 		}
 	}
 	if !m.Whole {
@@ -68,11 +70,13 @@ func (s *mover) confirmOff(ctx context.Context, m *state.Move) ([]string, error)
 	if len(silent) == 0 {
 		return nil, nil
 	}
-	s.Sayf("  %s does not answer or is not declared, so requeen can't stop it. If it runs, both sides will.\n", words.List(silent))
+	s.Sayf("  %s does not answer or is not declared, so requeen can't stop its applications. "+
+		"If they are still running, they will run on both the old and the new nodes.\n", words.List(silent))
 	if s.AutoApprove && !m.IsDecided() {
 		return silent, nil
 	}
-	return silent, s.Confirm("\nType \"off\" if it is off and stays off: ", "off", "Nothing was changed.", "the new nodes to the configuration and make them reachable, or run this on a terminal")
+	return silent, s.Confirm("\nType \"off\" if the host is switched off and will stay off: ", "off",
+		"Nothing was changed.", "the new nodes to the configuration and make them reachable, or run this on a terminal")
 }
 
 func (c *cutOver) drainTargets(ctx context.Context, m *state.Move) error {
@@ -156,21 +160,28 @@ func (s *mover) abandon(ctx context.Context, isForced bool) (bool, error) {
 	switch {
 	case m.HasLeft() && isForced:
 	case m.IsOpen() && m.IsDecided():
-		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "The applications run on " + words.Some(m.Targets()) + " already", Remedy: "to finish the move: requeen apply -cut-over"}
+		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp,
+			Summary: "The applications already run on " + words.Some(m.Targets()),
+			Remedy:  "to finish the move: requeen apply -cut-over"}
 	case m.IsOpen():
 	case isForced && record.latest().Swarm == nil:
 		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "The old swarm does not answer",
-			Detail: "It keeps the record of the move. If a new manager had joined it and is lost, it has no quorum.", Remedy: "Bring the swarm back first: requeen apply. Then: requeen abandon -move"}
+			Detail: "The old swarm stores the record of the move. It may have lost its quorum if a new manager joined " +
+				"it and is now down.", Remedy: "Bring the swarm back first: requeen apply. Then: requeen abandon -move"}
 	case isForced:
-		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "There is no move to give up",
-			Detail: "No cut-over is open, and no old swarm answers that has moved. A finished move within a swarm is undone by another move.", Remedy: "to see how the swarm stands: requeen status"}
+		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "There is no move to abandon",
+			Detail: "No cut-over is in progress, and requeen reaches no swarm that has been moved. " +
+				"To undo a finished move within a swarm, make another move.",
+			Remedy: "to see the state of the swarm: requeen status"}
 	default:
 		return false, nil
 	}
 	old, next := words.Some(m.Origins()), words.Some(m.Targets())
-	s.Sayf("The cut-over from %s to %s: requeen starts the applications on %[1]s again, with the data that they had there.\n", old, next)
+	s.Sayf("To abandon the cut-over from %s to %s, "+
+		"requeen will start the applications on %[1]s again, with the data that they had there.\n", old, next)
 	if m.HasStarted {
-		s.Sayf("  It first stops them on %s. What was written there since the cut-over stays in its volumes, and does not come back.\n", next)
+		s.Sayf("  It will first stop them on %s. Data written since the cut-over stays in the volumes there, "+
+			"and is not copied back.\n", next)
 	}
 	var areOff []string
 	if isForced && m.HasStarted {
@@ -180,13 +191,14 @@ func (s *mover) abandon(ctx context.Context, isForced bool) (bool, error) {
 		}
 	}
 	if !s.AutoApprove {
-		if err := s.Confirm("\nGive this up? Type \"yes\" to do it: ", "yes", "Nothing was changed.", "-auto-approve"); err != nil {
+		if err := s.Confirm("\nAbandon the cut-over? Type \"yes\" to do it: ", "yes", "Nothing was changed.",
+			"-auto-approve"); err != nil {
 			return true, err
 		}
 	}
 	return true, s.inMove(ctx, &plan.Plan{}, func(ctx context.Context, c *cutOver, now *state.Move) error {
 		if now == nil || now.Label() != m.Label() {
-			return errors.New("the move has changed meanwhile: try again")
+			return errors.New("the move has changed in the meantime; try again")
 		}
 		c.areOff = areOff
 		if err := GoBack(ctx, c, now); err != nil {
@@ -199,7 +211,8 @@ func (s *mover) abandon(ctx context.Context, isForced bool) (bool, error) {
 			c.trouble = errors.Join(c.trouble, failure)
 		}
 		if c.trouble != nil {
-			return withCause(fmt.Sprintf("The move is given up, but not all is as it was on %s", old), c.trouble, "to see how it stands: requeen status")
+			return withCause(fmt.Sprintf("The move was abandoned, but %s could not be fully returned to the "+
+				"earlier state", old), c.trouble, "to see the current state: requeen status")
 		}
 		s.Sayf("\nThe applications run on %s again. If DNS points to %s, change it back.\n", old, next)
 		return nil

@@ -59,7 +59,8 @@ func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) erro
 		c.command.addTasks(left...)
 	}
 	if err != nil {
-		return withCause("The move is done, but the first backup or the schedule is not", err, "fix that, then: requeen apply")
+		return withCause("The move is done, but the first backup or the installation of the schedule did not finish",
+			err, "to try again: requeen apply")
 	}
 	return nil
 }
@@ -90,7 +91,7 @@ func (c *cutOver) dropCopies(ctx context.Context, s *clusterView, m *state.Move)
 	for _, h := range hostsNamed(st, m.Targets()) {
 		at := ports.DataRestore{Shape: ports.Shape{Cluster: s.Config().Cluster.Name, Node: h.Name, Token: locking.HighestToken(st), Host: h}}
 		if err := effects.New(s.Effects()).Restores.DropAhead(ctx, at); err != nil {
-			s.Warn("Copies that are not needed stay on "+h.Name, err)
+			s.Warn("Unused copies could not be removed from "+h.Name, err)
 		}
 	}
 }
@@ -123,16 +124,20 @@ func (c *cutOver) outcome(m *state.Move, newSide *clusterView) (text string, lef
 	}
 	if len(m.Applications) > 0 {
 		if len(c.reviewed.Move.SetAside) > 0 {
-			add(document.TaskOptional, fmt.Sprintf("Delete the data that were set aside on %s once you trust the move", old),
+			add(document.TaskOptional,
+				fmt.Sprintf("Delete the data that was set aside on %s once you trust the move", old),
 				"requeen host cleanup -without-copy "+strings.Join(m.Origins(), " "))
 		}
 		if seen := newSide.latest(); seen != nil && len(cluster.Differences(newSide.Config(), seen)) > 0 {
-			add(document.TaskRequired, "Make the changes of nodes that have waited for the move", "requeen apply")
+			add(document.TaskRequired, "Apply the node changes that were postponed during the move", "requeen apply")
 		}
 		return text, left
 	}
-	add(document.TaskRequired, fmt.Sprintf("Remove the block of %s from the configuration, and keep replaces. Where another block names %[1]s, write the new name. Then", old), "requeen apply")
-	add(document.TaskOptional, fmt.Sprintf("Switch %s off once you trust the move. Its data are not deleted. What runs there outside Docker, such as cron jobs, has not moved.", old))
+	add(document.TaskRequired,
+		fmt.Sprintf("Remove the block of %s from the configuration, but keep the replaces argument. "+
+			"Where another block names %[1]s, write the new name. Then", old), "requeen apply")
+	add(document.TaskOptional, fmt.Sprintf("Switch %s off once you trust the move. Its data has not been deleted. "+
+		"Anything that runs there outside Docker, such as cron jobs, has not moved.", old))
 	return text, left
 }
 
@@ -195,15 +200,18 @@ func (c *cutOver) failure(m *state.Move, err error) error {
 	case failed.IsBack && c.trouble == nil && c.wasInterrupted:
 		return &apply.InterruptedError{Done: "the applications run on " + old + " again", Next: "to move: requeen apply -cut-over"}
 	case failed.IsBack && c.trouble == nil:
-		d := withCause("The cut-over has failed, and the applications run on "+old+" again", failed.Cause, "fix that, then: requeen apply -cut-over")
+		d := withCause("The cut-over failed, and the applications run on "+old+" again", failed.Cause,
+			"once the cause is fixed, try again: requeen apply -cut-over")
 		if c.hadStarted {
-			d.Detail += fmt.Sprintf(" What was written on %s meanwhile stays in its volumes.", next)
+			d.Detail += fmt.Sprintf(" Data written on %s in the meantime stays in the volumes there.", next)
 		}
 		return d
 	case failed.IsBack:
-		return withCause("The cut-over has failed, and not all is as it was on "+old, errors.Join(failed.Cause, c.trouble), "to see how it stands: requeen status")
+		return withCause("The cut-over failed, and "+old+" could not be fully returned to the earlier state",
+			errors.Join(failed.Cause, c.trouble), "to see the current state: requeen status")
 	case m.IsDecided():
-		return withCause("The applications run on "+next+", but the move is not finished", failed.Cause, "fix that, then: requeen apply -cut-over")
+		return withCause("The applications run on "+next+", but the move is not finished", failed.Cause,
+			"once the cause is fixed, finish the move: requeen apply -cut-over")
 	}
 	return withCause("The cut-over is not finished, and the applications may be down", errors.Join(failed.Cause, failed.Return),
 		"To continue: requeen apply -cut-over. To return to "+old+": requeen abandon")

@@ -50,12 +50,13 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 	for _, d := range b.Data { // the last backup follows the stop, and can't see such writes
 		if hasWritesElsewhere := d.HasLoneSQLite() || len(d.MissedWrites) > 0; hasWritesElsewhere && slices.Contains(m.StoredSources(), d.ID()) {
 			return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "A container has writes to " + d.ID() + " that would not move",
-				Detail: "It has a SQLite file mounted alone, or a path that was replaced since its start. Nothing was stopped.",
+				Detail: "The container mounts a SQLite file without its directory, " +
+					"or a path that was replaced after the container started. Nothing was stopped.",
 				Remedy: "Mount the SQLite file's directory instead. To see what to do about a replaced path: requeen apply -backup"}
 		}
 	}
 	for _, db := range incompleteDatabases(b, m) {
-		c.note(db.Words() + " moves with all its files: they are copied again once it has stopped")
+		c.note(db.Words() + " will move with all its files, which are copied again once it has stopped")
 	}
 	trial, err := c.copyAndCheck(ctx, m)
 	if err != nil {
@@ -63,11 +64,13 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 	}
 	if slices.Contains(apply.NeedsApproval(trial), diag.ConstraintDropped) && !slices.Contains(c.approved, diag.ConstraintDropped) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved, Summary: "Services would lose placement constraints", Detail: "The warnings above name them. Nothing was stopped.",
-			Remedy: "To move all the same, add: -approve=" + diag.ConstraintDropped}
+			Remedy: "To move anyway, add: -approve=" + diag.ConstraintDropped}
 	}
 	if slices.Contains(apply.NeedsApproval(trial), diag.LinkMoved) && !slices.Contains(c.approved, diag.LinkMoved) {
-		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved, Summary: "The move would replace data behind other links than the old hosts have",
-			Detail: "The warnings above name them. Nothing was stopped.", Remedy: "To move all the same, add: -approve=" + diag.LinkMoved}
+		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved,
+			Summary: "The move would replace data behind symbolic links that differ from those on the old hosts",
+			Detail:  "The warnings above name them. Nothing was stopped.",
+			Remedy:  "To move anyway, add: -approve=" + diag.LinkMoved}
 	}
 	if m, err = c.approvedMove(ctx); err != nil { // the copy may have taken hours
 		return nil, err
@@ -100,7 +103,8 @@ func (c *cutOver) approvedMove(ctx context.Context) (*state.Move, error) {
 	isNewLoss := func(id string) bool { return !slices.Contains(was.Losses, id) }
 	if now.Move.Continues != "" || !slices.Equal(now.Move.From, was.From) || !slices.Equal(now.Move.To, was.To) || slices.ContainsFunc(now.Move.Losses, isNewLoss) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.PlanStale, Summary: "The move is not the one that was approved",
-			Detail: "Other nodes take part, or more would stay behind. Nothing was stopped.", Remedy: "requeen apply -cut-over"}
+			Detail: "It now involves different nodes, or would leave more data behind. Nothing was stopped.",
+			Remedy: "requeen apply -cut-over"}
 	}
 	m := cluster.Join(c.before.Config(), c.before.latest()).Moves.DeclaredMove()
 	m.ID, m.PlanDigest = layout.NewID(c.before.Now().UTC(), rand.Reader), c.digest
@@ -115,7 +119,7 @@ func (c *cutOver) backUp(ctx context.Context, stage plan.MoveStage, m *state.Mov
 	}
 	result, err := c.start(ctx, p, m.Whole, stop)
 	if len(result.Backups) == 0 {
-		return nil, cmp.Or(err, errors.New("another run has made a backup meanwhile"))
+		return nil, cmp.Or(err, errors.New("another run has made a backup in the meantime"))
 	}
 	return &result.Backups[0], nil
 }
@@ -129,7 +133,7 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 		}
 	}
 	b, err := c.backUp(ctx, document.StageLast, m, func(ctx context.Context, seen *state.State) error {
-		c.note("stops the applications on " + words.Some(m.Origins()))
+		c.note("stopping the applications on " + words.Some(m.Origins()))
 		c.stoppedAt = c.before.Now()
 		return c.old.Stop(ctx, m, m.Origins(), func(name string, cause error) error { return c.refuseUnsaved(seen, m, name, cause) }, c.noteError)
 	})
@@ -138,7 +142,7 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 	}
 	for _, id := range m.StoredSources() {
 		if d := b.Source(id); d == nil || d.Missing {
-			return "", fmt.Errorf("the last backup lacks %s", id)
+			return "", fmt.Errorf("the last backup does not contain %s", id)
 		} else if d.Changed || d.Busy {
 			return "", fmt.Errorf("something still writes to %s, though its applications are stopped", id)
 		}
@@ -162,7 +166,8 @@ func (c *cutOver) refuseUnsaved(seen *state.State, m *state.Move, name string, c
 		isMoved := d.Shared || slices.Contains(m.StoredSources(), d.ID())
 		if isMoved && slices.Contains(slices.Concat(d.Services, d.Containers), name) {
 			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: cause.Error(),
-				Remedy: "If requeen can't log in to it, give it appendonly yes, or stop it yourself before the move."}
+				Remedy: "If requeen can't log in to the server, set appendonly yes in its configuration, " +
+					"or stop it yourself before the move."}
 		}
 	}
 	return c.noteUnsaved(name, cause)
@@ -186,7 +191,7 @@ func (c *cutOver) checkSilent(ctx context.Context, m *state.Move) error {
 			isMovedTask := slices.ContainsFunc(m.Stopped(), func(s state.MovedService) bool { return s.Name == o.ServiceName })
 			isMovedContainer := slices.ContainsFunc(m.Containers, func(k state.MovedContainer) bool { return k.Name == o.Name && k.Node == node })
 			if isNewWriter := m.Whole && o.TaskID != "" && len(o.Writable) > 0; isMovedTask || isMovedContainer || isNewWriter {
-				return fmt.Errorf("%s runs on %s, so the last backup may lack its writes", o.Name, node)
+				return fmt.Errorf("%s is running on %s, so the last backup may be missing its writes", o.Name, node)
 			}
 		}
 	}

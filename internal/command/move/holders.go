@@ -15,7 +15,7 @@ import (
 func (c *cutOver) releaseHolders(ctx context.Context, side *clusterView, nodes []string) {
 	st, err := side.observe(ctx)
 	if err != nil {
-		side.Warn("Containers requeen-holder-* stay until the next run", err)
+		side.Warn("The requeen-holder-* containers stay until the next run", err)
 		return
 	}
 	var swarm state.Swarm
@@ -35,7 +35,7 @@ func (c *cutOver) releaseHolders(ctx context.Context, side *clusterView, nodes [
 			err = scaler.ReleaseHolders(ctx, h.Name, owners)
 		}
 		if err != nil {
-			side.Warn("Containers requeen-holder-* stay on "+h.Name+" until the next run", err)
+			side.Warn("The requeen-holder-* containers stay on "+h.Name+" until the next run", err)
 		}
 	}
 }

@@ -54,7 +54,7 @@ func (s *mover) inMove(ctx context.Context, p *plan.Plan, work func(context.Cont
 	c := &cutOver{record: record, swarmID: st.Swarm.ID, old: s.swarmIn(record, st.Swarm.ID), reviewed: p}
 	lock, err := c.old.Lock(ctx, locking.Owner())
 	if err != nil {
-		return withCause("The move's lock can't be had", err, "wait until the other run has ended")
+		return withCause("requeen can't get the lock for the move", err, "wait until the other run has ended")
 	}
 	defer func() { _ = lock.Release(context.WithoutCancel(ctx)) }() // it becomes stale by itself
 	ctx, cancel := locking.WhileHeld(ctx, lock)
@@ -125,7 +125,7 @@ func (c *cutOver) begin(kind plan.Kind) {
 		}
 		c.before.Sayf("\nStep %d of %d: %s %s\n", at+1, len(c.reviewed.Steps), title, c.reviewed.Steps[at].Node)
 	} else if kind == plan.GoBack {
-		c.before.Sayf("\nBack to the old side.\n")
+		c.before.Sayf("\nReturning to the old nodes.\n")
 	}
 }
 

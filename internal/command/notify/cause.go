@@ -18,7 +18,8 @@ var causes = []struct {
 	{regexp.MustCompile(`no route to host|network is unreachable`), errors.New("there is no route to the server")},
 	{regexp.MustCompile(`deadline exceeded|i/o timeout|timed out|timeout exceeded`), errSlow},
 	{regexp.MustCompile(`x509:`), errors.New("the server's certificate is not trusted, or is for another name")},
-	{regexp.MustCompile(`http response to https client|look like a tls handshake|unencrypted connection|no starttls`), errors.New("the server does not speak TLS")},
+	{regexp.MustCompile(`http response to https client|look like a tls handshake|unencrypted connection|no starttls`),
+		errors.New("the server does not support TLS")},
 	{regexp.MustCompile(`unauthorized|forbidden|authenticating|invalid_auth|invalid_token`), errors.New("the service did not accept the token or password")},
 	{regexp.MustCompile(`^status 3\d\d$`), errors.New("the server redirects to another address")},
 	{regexp.MustCompile(`connection reset|: eof`), errors.New("the server closed the connection")},
@@ -40,7 +41,7 @@ func cause(err error) error {
 		}
 	}
 	if found := status.FindStringSubmatch(text); found != nil {
-		return errors.New("the service refused it with status " + found[1])
+		return errors.New("the service refused the request with status " + found[1])
 	}
-	return errors.New("the service did not take it")
+	return errors.New("the service did not accept the request")
 }

@@ -19,7 +19,7 @@ func TestNotifyDamage(t *testing.T) {
 	n.result.Damage = append(n.result.Damage, repository.Finding{Repository: "offsite", Node: "w1", Cause: "a pack is missing",
 		Backups: map[string]state.Damage{earlier.ID: {Sources: []string{"volume.shop_db"}}}})
 	n.run(nil, n.backup())
-	n.expect("Stored data of w1 are damaged in repository \"offsite\"\nA pack is missing. That affects volume.shop_db in 1 backup.\nThe new backup is whole.", true)
+	n.expect("Stored data of w1 are damaged in repository \"offsite\"\nA pack is missing. That affects volume.shop_db in 1 backup.\nThe new backup is intact.", true)
 	n.result.Made = nil
 	n.run(diag.Diagnostic{Severity: diag.Error, Summary: "The disk is full"})
 	n.expect("shop is not backed up: The disk is full\nLast good backup: none", false)

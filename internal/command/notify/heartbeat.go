@@ -33,13 +33,13 @@ func heartbeatRefusal(answer []byte) error {
 	case "ok (not found)":
 		return errors.New("the service has no check with this URL, so it will never raise an alarm")
 	case "ok (rate limited)":
-		return errors.New("the service ignored it, because it got too many requests")
+		return errors.New("the service ignored the heartbeat, because it received too many requests")
 	}
 	var result struct {
 		OK *bool `json:"ok"`
 	}
 	if json.Unmarshal(answer, &result) == nil && result.OK != nil && !*result.OK {
-		return errors.New("the service did not count it. Its monitor may be missing or paused")
+		return errors.New("the service did not count the heartbeat. Its monitor may be missing or paused")
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ func TestHeartbeatReadsTheAnswer(t *testing.T) {
 		"": "", "OK": "", `{"ok":true}`: "", "{}": "", "<html>not found</html>": "",
 		"OK (not found)":               "no check with this URL",
 		"OK (rate limited)\n":          "too many requests",
-		`{"ok":false,"msg":"hunter2"}`: "did not count it",
+		`{"ok":false,"msg":"hunter2"}`: "did not count the heartbeat",
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, answer) }))
 		err := Heartbeat(server.URL)(t.Context())

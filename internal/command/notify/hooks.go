@@ -179,7 +179,7 @@ func (s *Notifier) runHook(name string, command []string, e hookEvent) {
 	}
 	text, err := json.Marshal(e)
 	if err != nil {
-		s.Warn(name+" of backup "+e.Backup+" was not run", err)
+		s.Warn(fmt.Sprintf("The %s hook of backup %q was not run", name, e.Backup), err)
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), hookTime)
@@ -196,7 +196,7 @@ func (s *Notifier) runHook(name string, command []string, e hookEvent) {
 		err = fmt.Errorf("it did not finish within %s and was killed", hookTime)
 	}
 	if err != nil {
-		s.Warn(name+" of backup "+e.Backup+" failed", err)
+		s.Warn(fmt.Sprintf("The %s hook of backup %q failed", name, e.Backup), err)
 	}
 }
 

@@ -165,7 +165,7 @@ func TestHookFails(t *testing.T) {
 		s, _, said := hooked(t, command...)
 		s.AfterRun(backupPlan(), apply.Result{}, s.Now(), errors.New("broken"))
 		text := strings.Join(strings.Fields(said.String()), " ")
-		if !strings.Contains(text, "on_failure of backup state failed") || word != "did not end in" && !strings.Contains(text, word) {
+		if !strings.Contains(text, `on_failure hook of backup "state" failed`) || word != "did not end in" && !strings.Contains(text, word) {
 			t.Errorf("%s: said was %s", word, text)
 		}
 	}

@@ -166,14 +166,16 @@ func noneArrived(all []delivery, backup string) bool {
 }
 
 func (d delivery) diagnostic(severity diag.Severity) diag.Diagnostic {
-	out := diag.Diagnostic{Severity: severity, Summary: fmt.Sprintf("Nothing reached %s of backup %s", d.name, d.backup),
+	out := diag.Diagnostic{Severity: severity, Summary: fmt.Sprintf("Delivery to %s of backup %q failed",
+		d.name, d.backup),
 		Detail: words.Sentence(d.err.Error()), Remedy: "check the URL and the service, then: requeen notify test " + d.backup}
 	var wrong *URLError
 	switch {
 	case errors.As(d.err, &wrong):
-		out.Summary, out.Remedy = words.Capital(fmt.Sprintf("%s of backup %s is wrong", d.name, d.backup)), wrong.Remedy
+		out.Summary, out.Remedy = words.Capital(fmt.Sprintf("%s of backup %q is invalid", d.name, d.backup)), wrong.Remedy
 	case errors.Is(d.err, errNoValue):
-		out.Summary, out.Detail = words.Capital(fmt.Sprintf("%s of backup %s has no value", d.name, d.backup)), "Nothing can be sent there from this machine."
+		out.Summary, out.Detail = words.Capital(fmt.Sprintf("%s of backup %q has no value", d.name, d.backup)),
+			"This machine can't send anything to that URL."
 		out.Remedy = "set the variable that the notify block names. For a schedule, set it and run: requeen apply"
 	}
 	return out
@@ -243,8 +245,9 @@ func (s *Notifier) writeHistory(n verdict.Night, h verdict.History) {
 		err = atomicfile.Write(file, append(text, '\n'))
 	}
 	if err != nil {
-		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: "The result of backup " + n.Block + " could not be noted for the next message",
-			Detail: words.Sentence(err.Error()), Remedy: "make that directory writable, or name another with -journal"}})
+		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning,
+			Summary: fmt.Sprintf("The result of backup %q could not be saved for the next notification", n.Block),
+			Detail:  words.Sentence(err.Error()), Remedy: "make that directory writable, or name another with -journal"}})
 	}
 }
 

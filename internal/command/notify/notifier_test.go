@@ -146,7 +146,7 @@ func TestNotifyWarnsAndRepeatsTheGoodNews(t *testing.T) {
 	n.run(nil, n.backup())
 	n.expect("", true)
 	said := n.said.String()
-	if !strings.Contains(said, "URL 1 of backup state has no value") || !strings.Contains(said, "Nothing reached URL 1 (ntfy)") || strings.Contains(said, "hunter2") {
+	if !strings.Contains(said, `URL 1 of backup "state" has no value`) || !strings.Contains(said, "Delivery to URL 1 (ntfy)") || strings.Contains(said, "hunter2") {
 		t.Error(said)
 	}
 	n.block.URLs = []schema.Secret{n.url("topic")}
@@ -163,7 +163,7 @@ func TestNotifyDrillByHand(t *testing.T) {
 	n.ReportDrill(t.Context(), nas.Repo, b, state.Drill{At: n.Now(), Node: "w1"})
 	n.expect("", false)
 	n.ReportDrill(t.Context(), nas.Repo, b, state.Drill{At: n.Now(), Node: "w1", Problem: "a secret is missing"})
-	n.expect("The drill on w1 has failed: Backup "+b.ID+" failed the test restore\na secret is missing.", false)
+	n.expect("The drill on w1 failed: Backup "+b.ID+" failed the test restore\na secret is missing.", false)
 }
 
 func TestNamesakesShareNoHistory(t *testing.T) {

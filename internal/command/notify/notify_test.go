@@ -190,7 +190,7 @@ func TestWrongURLs(t *testing.T) {
 		"hunter2://host.example/topic":      "known service",
 		"hunter2":                           "known service",
 		"logger://hunter2":                  "known service",
-		"ntfy://host.example/a hunter2":     "blank",
+		"ntfy://host.example/a hunter2":     "a space",
 		"ntfy://host.example/a\nhunter2":    "line break",
 		`"ntfy://host.example/hunter2"`:     "not a URL",
 		"smtp://me:hunter2/x@host.example/": "not a URL",

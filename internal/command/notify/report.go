@@ -29,7 +29,8 @@ func (s *Notifier) runReport(e hookEvent, outcome assessment.Outcome) (r verdict
 	switch {
 	case e.drilled != "":
 		r.Unjudged = true
-		r.Flaws = []verdict.Flaw{verdict.Other("drill", e.Backup, "the drill on "+e.where+" has failed: "+failureCause(e), nextStep(e.Remedy))}
+		r.Flaws = []verdict.Flaw{verdict.Other("drill", e.Backup, "the drill on "+e.where+" failed: "+failureCause(e),
+			nextStep(e.Remedy))}
 		return r
 	case e.Event == eventFailed && newest == nil:
 		failure, isUnreached := v.Unreached(v.Cluster.Membership, e.Backup)
@@ -126,7 +127,7 @@ func nextStep(remedy string) string {
 func damageFlaws(damage []repository.Finding, block string, isNewBackupWhole bool) (list []verdict.Flaw) {
 	remedy := diag.Remedy(diag.SourcesDamaged)
 	if isNewBackupWhole {
-		remedy = "The new backup is whole. " + remedy
+		remedy = "The new backup is intact. " + remedy
 	}
 	for _, alike := range words.Alike(damage, assessment.DamageSummary) {
 		f := alike[len(alike)-1]

@@ -50,14 +50,14 @@ func noNotifyBlock(cfg *schema.Config, name string) error {
 		names := lists.Map(cfg.Backups, func(b schema.Backup) string { return b.Name })
 		d.Summary, d.Remedy = fmt.Sprintf("There is no backup block %q", name), words.DidYouMean(name, names, "to test all: requeen notify test")
 	} else if name != "" {
-		d.Summary = "Backup " + name + " has no notify block"
+		d.Summary = fmt.Sprintf("Backup %q has no notify block", name)
 	}
 	return d
 }
 
 // testBlock shows what arrives from here and from the block's schedule, and returns what went wrong.
 func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnostics {
-	fmt.Fprintf(s.Out, "Backup %s:\n", b.Name)
+	fmt.Fprintf(s.Out, "Backup %q:\n", b.Name)
 	machine, _ := os.Hostname()
 	here := s.trial(b, machine)
 	if b.Schedule == nil {
@@ -65,7 +65,8 @@ func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnost
 	}
 	there, err := s.trialOnHost(ctx, b)
 	if errors.Is(err, host.ErrNoSchedule) {
-		defer fmt.Fprintf(s.Out, "  from %s: not tried, because the schedule is not installed yet. To install it: requeen apply\n", b.Schedule.On)
+		defer fmt.Fprintf(s.Out, "  from %s: not tested, because the schedule is not installed yet. "+
+			"To install it: requeen apply\n", b.Schedule.On)
 		return s.showTrial("here", here)
 	}
 	for i := range here {
@@ -75,15 +76,17 @@ func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnost
 	}
 	problems := append(s.showTrial("here", here), s.showTrial(b.Schedule.On, there)...)
 	if err != nil {
-		fmt.Fprintf(s.Out, "  from %s: could not be tried\n", b.Schedule.On)
+		fmt.Fprintf(s.Out, "  from %s: could not be tested\n", b.Schedule.On)
 	}
 	return append(problems, terminal.Explain(err)...)
 }
 
 // trial sends the test message. It requests the heartbeat too: a check that was never requested raises no alarm.
 func (s *Notifier) trial(b schema.Backup, from string) (results []trialResult) {
-	all := messages(b.Name, b.Notify, Message{Title: fmt.Sprintf("%s: test of backup %s", s.Config().Cluster.Name, b.Name),
-		Lines: []string{"This is a test from " + from + ". Nothing is wrong.", "If a backup fails, the message comes this way."}})
+	all := messages(b.Name, b.Notify,
+		Message{Title: fmt.Sprintf("%s: test of backup %q", s.Config().Cluster.Name, b.Name),
+			Lines: []string{"This is a test from " + from + ". Nothing is wrong.",
+				"If a backup fails, the notification will arrive here."}})
 	if url := b.Notify.Heartbeat; url.Set() {
 		all = append(all, delivery{backup: b.Name, name: heartbeatName, send: ifKnown(url, Heartbeat(url.Reveal()))})
 	}
@@ -111,8 +114,10 @@ func (s *Notifier) trialOnHost(ctx context.Context, b schema.Backup) (results []
 	case err != nil:
 		return nil, err
 	case answer.Status != 0 || json.Unmarshal([]byte(answer.Stdout), &results) != nil:
-		return nil, diag.Diagnostic{Severity: diag.Error, Node: b.Schedule.On, Summary: "The schedule of backup " + b.Name + " could not run the test",
-			Detail: "It may be older than the notify block. It said: " + strings.Join(strings.Fields(answer.Stderr), " "), Remedy: "to bring it up to date: requeen apply"}
+		return nil, diag.Diagnostic{Severity: diag.Error, Node: b.Schedule.On,
+			Summary: fmt.Sprintf("The schedule of backup %q could not run the test", b.Name),
+			Detail: "The installed schedule may be older than the notify block. Its output: " +
+				strings.Join(strings.Fields(answer.Stderr), " "), Remedy: "to bring it up to date: requeen apply"}
 	}
 	return results, nil
 }

@@ -28,7 +28,7 @@ func (s *Notifier) ReportUnloaded(name, on string, isScheduled bool, given schem
 	}
 	machine, _ := os.Hostname()
 	dir, _ := os.Getwd()
-	remedy := "Correct it. To see the details: " + view.Typed(dir, "validate")
+	remedy := "Correct the configuration. To see the details: " + view.Typed(dir, "validate")
 	if isScheduled {
 		remedy = "Install the schedule again: requeen apply"
 	}

@@ -59,7 +59,7 @@ func Check(raw string) error {
 	if form := forms[scheme]; form != "" {
 		remedy = "Write it as " + form
 	}
-	return &URLError{fmt.Sprintf("a part of it is missing, or is not one that %s takes", scheme), remedy}
+	return &URLError{fmt.Sprintf("a part of the URL is missing, or is not valid for %s", scheme), remedy}
 }
 
 // CheckHeartbeat returns a *URLError if a URL can't be requested. It contacts nothing.
@@ -75,8 +75,8 @@ func isWeb(u *url.URL) bool { return u.Scheme == "https" || u.Scheme == "http" }
 
 func parse(raw string) (*url.URL, error) {
 	if strings.ContainsFunc(raw, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }) {
-		return nil, &URLError{"it contains a blank, a line break or an invisible character",
-			"Give one URL, on one line. Write a blank that belongs to it as %20."}
+		return nil, &URLError{"it contains a space, a line break or an invisible character",
+			"Give one URL, on one line. Write a space within the URL as %20."}
 	}
 	u, err := url.Parse(raw)
 	if err != nil {

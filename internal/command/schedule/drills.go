@@ -31,7 +31,7 @@ func (s *Runner) prepareDrills(opts BackupRunOptions) (mayFollow bool, forgetKey
 	}
 	forgetKey, err := encryption.UseRunKey()
 	if err != nil {
-		s.Warn("No application is drilled", err)
+		s.Warn("No application will be drilled", err)
 		return false, nil
 	}
 	return true, forgetKey
@@ -62,7 +62,7 @@ func (s *Runner) drill(
 	end := began.Add(min(block.Schedule.Period(), 24*time.Hour) * 3 / 4) // the timer starts no run while this one lasts
 	hasDrilled, err := s.driller.DrillInTurn(ctx, s.stages.Outcome(progress), block, *b, end)
 	if err != nil && ctx.Err() == nil {
-		s.Warn("The drills have ended early", err)
+		s.Warn("The drills ended early", err)
 	}
 	if after := s.stages.Outcome(progress); !slices.Equal(before, alarmKeys(after, block.Name)) {
 		s.notifier.ReportRun(block.Name, began, runErr, after)

@@ -35,7 +35,8 @@ func (s *Runner) UndeclaredNodes(ctx context.Context) (*schema.Config, []*state.
 	c := cluster.Join(s.Config(), st)
 	if !c.Quorum.IsSwarmUsable() {
 		return nil, nil, diag.Diagnostic{Severity: diag.Error, Summary: "No manager answers for the swarm",
-			Detail: "So its nodes are unknown. Nothing was changed.", Remedy: "to see why: requeen status"}
+			Detail: "Without a manager, requeen can't list the nodes. Nothing was changed.",
+			Remedy: "to see why: requeen status"}
 	}
 	if unmatched := c.Membership.UnmatchedNodes(); len(unmatched) > 0 {
 		return nil, nil, diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't tell which node of the swarm is " + strings.Join(unmatched, ", "),
@@ -78,7 +79,7 @@ func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summar
 	s.Screen(s.Out).Changes(p)
 	if progress, err = s.stages.ExecuteSchedules(ctx, progress, p); err != nil {
 		unfinished := diag.Diagnostic{Severity: diag.Error, Summary: "The node is declared, but scheduled runs may not reach it yet",
-			Detail: "Its file stays.", Remedy: "fix what is named above, then: requeen apply"}
+			Detail: "The node's file was kept.", Remedy: "to update the schedules: requeen apply"}
 		err = errors.Join(append(terminal.Explain(err), unfinished), err)
 	}
 	return summary.Of(progress), err
@@ -88,7 +89,7 @@ func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summar
 func createFile(f NodeFile) error {
 	if err := atomicfile.Create(f.Name, f.Text, 0o644); err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't write " + f.Name, Detail: err.Error() + ". Nothing was changed.",
-			Remedy: "if a file of that name is there, rename it. Otherwise make the directory writable"}
+			Remedy: "if a file with that name exists, rename it. Otherwise make the directory writable"}
 	}
 	return nil
 }
@@ -114,8 +115,10 @@ func (s *Runner) planForNewNodes(ctx context.Context) (_ *plan.Plan, progress ex
 		return nil, progress, err
 	}
 	if need := apply.NeedsApproval(p); len(need) > 0 {
-		return nil, progress, diag.Diagnostic{Severity: diag.Error, Code: need[0], Summary: "The schedule can't be renewed without an approval",
-			Detail: "The installed one may belong to another configuration.", Remedy: "review that first: requeen plan"}
+		return nil, progress, diag.Diagnostic{Severity: diag.Error, Code: need[0],
+			Summary: "The schedule can't be updated without approval",
+			Detail:  "The installed schedule may belong to another configuration.",
+			Remedy:  "review the change first: requeen plan"}
 	}
 	return p, progress, workflow.CheckSchedulesPlanned(s.Workspace, p, schedules)
 }

@@ -22,12 +22,15 @@ func (opts BackupRunOptions) checkOnly() error {
 		name, isApplication := strings.CutPrefix(part, "application.")
 		if _, err := path.Match(part, ""); err != nil || !isApplication || name == "" {
 			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not an application", part),
-				Detail: "A quick backup takes whole applications. requeen contacted nothing.", Remedy: "use -only=application.NAME, with a name that requeen status shows"}
+				Detail: "A quick backup covers whole applications. requeen contacted nothing.",
+				Remedy: "use -only=application.NAME, with a name that requeen status shows"}
 		}
 	}
 	if len(opts.Only) > 0 && (opts.Fresh > 0 || opts.Textfile+opts.On+opts.Last+opts.After != "") {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-only can't be used with -fresh, -textfile or the flags for schedules",
-			Detail: "A quick backup does not count as a run of its block.", Remedy: "remove them. For regular backups of a few applications, add a backup block with applications { include }"}
+			Detail: "A quick backup does not count as a run of its block.",
+			Remedy: "remove those flags. For regular backups of a few applications, " +
+				"add a backup block with applications { include }"}
 	}
 	return nil
 }
@@ -37,7 +40,8 @@ func (s *Runner) runQuick(ctx context.Context, opts BackupRunOptions, progress e
 	b, progress, err := s.quickBackup(ctx, progress, opts.Name, opts.Only)
 	if torn := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Grade() == state.GradeTorn }); err == nil && len(torn) > 0 {
 		err = diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Backup " + b.ID + " has no consistent copy of " + words.Some(lists.Map(torn, state.BackupData.ID)),
-			Detail: "The data have changed while they were read, so the application may not start from them.", Remedy: "fix what the note above names, then make the backup again"}
+			Detail: "The data changed while it was being read, so the application may not start from it.",
+			Remedy: "follow the advice in the note above, then make the backup again"}
 	}
 	if err == nil {
 		s.Printf("To go back to this state: requeen apply -restore=%s -only=%s\n", b.ID, words.Argument(strings.Join(opts.Only, ",")))
@@ -51,8 +55,9 @@ func (s *Runner) quickBackup(
 	ctx context.Context, progress execution.Progress, block string, only []string,
 ) (state.Backup, execution.Progress, error) {
 	if s.Config().Backup(block).Applications == nil {
-		return state.Backup{}, progress, diag.Diagnostic{Severity: diag.Error, Code: diag.BackupPartial, Summary: fmt.Sprintf("Backup %q does not know the applications", block),
-			Detail: "It has no applications block. No backup was made.", Remedy: "remove -only, or add this line to the block: applications {}"}
+		return state.Backup{}, progress, diag.Diagnostic{Severity: diag.Error, Code: diag.BackupPartial,
+			Summary: fmt.Sprintf("Backup %q can't select applications", block),
+			Detail:  "It has no applications block. No backup was made.", Remedy: "remove -only, or add this line to the block: applications {}"}
 	}
 	request := planning.Request{Targets: []string{plan.TargetBackup + block}, Backup: true, Quick: lists.Set(only), IsQuiet: s.JSON}
 	p, progress, err := s.stages.Plan(ctx, progress, request)
@@ -70,11 +75,15 @@ func (s *Runner) quickBackup(
 	}
 	b := lists.Pointer(progress.NewBackups().Made, func(b *state.Backup) bool { return b.Backup == block })
 	if b == nil {
-		return state.Backup{}, progress, diag.Diagnostic{Severity: diag.Error, Summary: "The quick backup was not made", Detail: "Another run has made a backup of all applications meanwhile.", Remedy: "to see it: requeen backup list"}
+		return state.Backup{}, progress,
+			diag.Diagnostic{Severity: diag.Error, Summary: "The quick backup was not made",
+				Detail: "Another run has made a backup of all applications in the meantime.",
+				Remedy: "to see it: requeen backup list"}
 	}
 	if missing := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Missing && !d.Durability.IsDisposable() }); len(missing) > 0 {
-		return *b, progress, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Backup " + b.ID + " lacks " + words.Some(lists.Map(missing, state.BackupData.ID)),
-			Detail: "The data could not be read.", Remedy: "to see why: requeen status"}
+		return *b, progress, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed,
+			Summary: "Backup " + b.ID + " does not contain " + words.Some(lists.Map(missing, state.BackupData.ID)),
+			Detail:  "The data could not be read.", Remedy: "to see why: requeen status"}
 	}
 	return *b, progress, nil
 }

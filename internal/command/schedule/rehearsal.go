@@ -36,14 +36,15 @@ func (s *Runner) rehearse(ctx context.Context, opts BackupRunOptions) error {
 		return err
 	}
 	if verdict != state.RehearsalPending {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "No rehearsal is due here", Detail: "-rehearse is for the step that installs a schedule.", Remedy: "run requeen apply"}
+		return diag.Diagnostic{Severity: diag.Error, Summary: "No preflight check is pending on this host",
+			Detail: "-rehearse is used only by the step that installs a schedule.", Remedy: "run requeen apply"}
 	}
 	if err := s.openGiven(opts); err != nil {
 		return err
 	}
 	b := s.Config().Backup(opts.Name)
 	if b == nil || b.Schedule == nil {
-		return fmt.Errorf("the configuration has no schedule of a backup %q", opts.Name)
+		return fmt.Errorf("the configuration has no schedule for backup %q", opts.Name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, host.RehearsalTime)
 	defer cancel()
@@ -128,12 +129,13 @@ func (s *Runner) repositoryFinding(b *schema.Backup, label, given string, err er
 		address = r.URL
 	}
 	scheme, path, _ := strings.Cut(address, "://")
-	summary, detail := "can't use repository "+label, words.Sentence(cause(err))
+	summary, detail := fmt.Sprintf("can't use repository %q", label), words.Sentence(cause(err))
 	if errors.Is(err, errElsewhere) {
-		summary = "does not see the same repository " + label
-		detail = fmt.Sprintf("requeen apply wrote a file into the repository, and %s does not find it. Its backups would go to another place.", on)
+		summary = fmt.Sprintf("does not see the same repository %q as this machine", label)
+		detail = fmt.Sprintf("requeen apply wrote a file into the repository, but %s can't find that file. "+
+			"Scheduled backups would be stored somewhere else.", on)
 		if len(b.Places()) == 1 {
-			detail += " So scheduled runs store nothing until this is fixed."
+			detail += " Scheduled runs will store nothing until this is fixed."
 		}
 	}
 	switch scheme {
@@ -145,8 +147,10 @@ func (s *Runner) repositoryFinding(b *schema.Backup, label, given string, err er
 		}
 		return finding(b, summary, detail, sftpRemedy(b.Schedule, address, given))
 	}
-	return finding(b, summary, detail, fmt.Sprintf("Name the variables with the bucket's credentials and endpoint in the schedule block, such as "+
-		"environment = [\"AWS_ACCESS_KEY_ID\", \"AWS_SECRET_ACCESS_KEY\"]. Or give root on %s credentials that can read and write there.", on))
+	return finding(b, summary, detail,
+		fmt.Sprintf("List the variables that hold the bucket's credentials and endpoint in the schedule block, such as "+
+			"environment = [\"AWS_ACCESS_KEY_ID\", \"AWS_SECRET_ACCESS_KEY\"]. "+
+			"Or give root on %s credentials that can read and write the bucket.", on))
 }
 
 // sftpRemedy names one command that records the server's host key and puts a key of this host there.
@@ -162,8 +166,10 @@ func sftpRemedy(s *schema.Schedule, address, given string) string {
 	if s.Authorize {
 		before, key = "", "-i "+filepath.Join(filepath.Dir(given), "ssh", "key.pub")+" "
 	}
-	return fmt.Sprintf("If %s has no login of its own to that server yet, it needs one.%s If the URL names an alias, define it in /root/.ssh/config there. "+
-		"Type this there as root; it asks for the server's password:\n$ mkdir -p ~/.ssh && ssh-copy-id -s %s%s\n", s.On, before, key, server)
+	return fmt.Sprintf("Root on %s needs its own login to that server.%s If the URL names an alias, "+
+		"define it in /root/.ssh/config on that host. "+
+		"To set up the login, run this on that host as root; it asks for the server's password:\n"+
+		"$ mkdir -p ~/.ssh && ssh-copy-id -s %s%s\n", s.On, before, key, server)
 }
 
 // tryLogins becomes root on each node. Nodes that fail alike share a finding.
@@ -189,7 +195,7 @@ func (s *Runner) tryLogins(ctx context.Context, b *schema.Backup, nodes []string
 }
 
 // errLocalNode is a node that only the applying machine can reach, since it is that machine.
-var errLocalNode = errors.New("its connection is local, so only the machine that applies can reach it")
+var errLocalNode = errors.New("its connection is local, so only the machine that runs requeen apply can reach it")
 
 func (s *Runner) tryLogin(ctx context.Context, node string) error {
 	h, ok := s.Host(node)
@@ -205,10 +211,10 @@ func loginRemedy(b *schema.Backup, err error) string {
 	case errors.Is(err, errLocalNode):
 		return "Give that node an ssh connection in its node block, or move the schedule to it."
 	case errors.Is(err, ssh.ErrSudo):
-		return "Let that user run sudo there without a password."
+		return "Let the SSH user run sudo on that node without a password."
 	case b.Schedule.Authorize:
 		return fmt.Sprintf("Check that %s reaches the node's ssh port from its declared address, and that sshd there allows this login. "+
-			"If it can't, remove authorize and give root on %[1]s its own ssh key.", on)
+			"If that is not possible, remove authorize and give root on %[1]s its own ssh key.", on)
 	}
 	return fmt.Sprintf("Add authorize = true to the schedule block. Or give root on %s its own ssh key without a passphrase, allow it on the node, and connect once by hand.", on)
 }
@@ -238,7 +244,8 @@ func (s *Runner) missingValues(b *schema.Backup, given string) diag.Diagnostics 
 		_, err := os.Stat(filepath.Join(given, "values", name))
 		return err != nil
 	})
-	return diag.Diagnostics{finding(b, "lacks a URL of its notify block", "Nobody would hear of a failed backup. These variables have no value there: "+words.List(unset)+".",
+	return diag.Diagnostics{finding(b, "is missing a URL of its notify block",
+		"Nobody would be notified of a failed backup. These variables have no value on that host: "+words.List(unset)+".",
 		"Set the URL's variable where you run requeen, which copies it to the host.")}
 }
 
@@ -250,7 +257,8 @@ func (s *Runner) checkPlace(ctx context.Context, opts BackupRunOptions) error {
 	}
 	verdict, asked, err := host.ReadRehearsal(opts.Given)
 	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Node: opts.On, Summary: "The schedule's host does not see the same repository",
-		Detail: "The backup would go to another place than the one that requeen apply uses. Nothing was stored.", Remedy: "to see what to fix, run where the configuration is: requeen apply"}
+		Detail: "The backup would not go to the repository that requeen apply uses. Nothing was stored.",
+		Remedy: "to see what to fix, run this in the configuration's directory: requeen apply"}
 	if verdict == state.RehearsalElsewhere {
 		return refusal
 	}

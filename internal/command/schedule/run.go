@@ -228,7 +228,8 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 			return progress, err
 		}
 		if !planning.MakesBackup(p, opts.Name) { // else it is due for data that the newest one does not hold
-			fmt.Fprintf(s.Out, "No backup made: the newest verified %q backup is only %s old (limit %s).\nTo make one anyway, type where the configuration is:\n  requeen backup run %[1]s\n",
+			fmt.Fprintf(s.Out, "No backup made: the newest verified run of backup %q is only %s old (limit %s).\n"+
+				"To make one anyway, run this in the configuration's directory:\n  requeen backup run %[1]s\n",
 				opts.Name, age.Round(time.Second), opts.Fresh)
 		}
 	}
@@ -240,7 +241,7 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 	if opts.On != "" && !s.Verbose { // a schedule's log has the plan only where it explains a failure
 		defer func() {
 			if isWait := errors.As(err, new(*locking.RetryableError)); err != nil && !isWait {
-				s.Printf("The run has failed. This was its plan:\n")
+				s.Printf("The run failed. This was its plan:\n")
 				_ = s.stages.Planner.Print(encoded, progress.Known.Latest) // only JSON can fail
 			}
 		}()
@@ -279,7 +280,8 @@ func (s *Runner) leftBehind(backup string, seen *state.State) error {
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleStray, Node: s.ScheduledOn, Summary: "This machine is no longer in the swarm, but still has a schedule",
 		Detail: fmt.Sprintf("The schedule was installed when this machine was %s (%s). It only knows the configuration of that time, so it makes no backup.", s.ScheduledOn, n.Declared.Address),
-		Remedy: "If this machine should be a node, run requeen apply where the configuration is. If not, remove the schedule. Here, as root: " + state.RemoveSchedule(s.Config().Cluster.Name, backup)}
+		Remedy: "If this machine should be a node, run requeen apply in the configuration's directory. If not, " +
+			"remove the schedule by running this here as root: " + state.RemoveSchedule(s.Config().Cluster.Name, backup)}
 }
 
 // startsUp is for how long after its boot a schedule's host expects other managers.

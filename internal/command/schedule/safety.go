@@ -54,7 +54,7 @@ func (s *Runner) probeDaily(ctx context.Context, backup string) {
 	results, history := map[string]state.Safety{}, map[string]safetyHistory{}
 	_ = s.readNote(safetyResultsFile, &results) // without results, each bucket is probed again
 	if err := s.readNote(safetyHistoryFile, &history); err != nil {
-		s.Warn("The history of the buckets' probes can't be read", err)
+		s.Warn("The earlier results of the buckets' safety checks can't be read", err)
 		history = s.rebuiltHistory(results)
 		s.writeNote(safetyHistoryFile, history)
 	}
@@ -78,12 +78,14 @@ func (h safetyHistory) after(name string, now state.Safety) safetyHistory {
 	case now.IsTransient:
 		return h
 	case h.IsLost && now.Result != state.Safe:
-		h.Warning = fmt.Sprintf("Backups in %q may be less safe from a break-in. On %s: %s. The earlier results can't be read.", name,
+		h.Warning = fmt.Sprintf("Backups in repository %q may be less protected against an intruder than before. "+
+			"On %s: %s. The earlier results can't be read.", name,
 			now.CheckedAt.Format(time.DateOnly), status.SafetyText(now))
 	case h.Result == "" || status.IsLessSafe(h.Safety, now):
 		h.Warning = ""
 	case status.IsLessSafe(now, h.Safety):
-		h.Warning = fmt.Sprintf("Backups in %q are less safe from a break-in. On %s: %s. Before: %s.", name, now.CheckedAt.Format(time.DateOnly),
+		h.Warning = fmt.Sprintf("Backups in repository %q are less protected against an intruder than before. On %s: "+
+			"%s. Before: %s.", name, now.CheckedAt.Format(time.DateOnly),
 			status.SafetyText(now), status.SafetyText(h.Safety))
 	}
 	return safetyHistory{Safety: now, Warning: h.Warning}
@@ -116,6 +118,6 @@ func (s *Runner) readNote(name string, into any) error {
 func (s *Runner) writeNote(name string, value any) {
 	text, _ := json.Marshal(value) // plain data
 	if err := atomicfile.Write(filepath.Join(s.JournalRoot(), name), text); err != nil {
-		s.Warn("The result of the bucket's probe could not be noted", err)
+		s.Warn("The result of the bucket's safety check could not be saved", err)
 	}
 }

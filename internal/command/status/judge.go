@@ -68,7 +68,7 @@ func (s *Monitor) forecastLosses(ctx context.Context) (*loss.Table, error) {
 	table, err := loss.Of(in, planning.LocalNode(s.Config(), st))
 	if err != nil {
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-if-lost needs a working swarm",
-			Detail: "It does not work now.", Remedy: "to see why: requeen status"}
+			Detail: "The swarm is not working at the moment.", Remedy: "to see why: requeen status"}
 	}
 	return table, nil
 }
