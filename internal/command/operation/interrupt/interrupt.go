@@ -12,9 +12,10 @@
 //
 // While a command observes, plans, waits for a lock or checks the applications, it changes nothing that has to be
 // finished. There a signal simply cancels the context (terminal.Interruptible), and the stage returns context.Canceled.
+// At the question for an approval, nothing catches the signal, and it ends the process.
 //
-// Is recognises both errors. After either, apply skips its check of the applications, and operation.ExitStatus turns the
-// error into the exit status.
+// Is recognises both errors. After either, apply skips its check of the applications. operation.ExitStatus
+// returns 130 for apply.ErrInterrupted, and 1 for context.Canceled.
 package interrupt
 
 import (
