@@ -90,8 +90,10 @@ func otherDash(cmd *cobra.Command, args []string) error {
 		if !strings.ContainsAny(arg[:len(arg)-len(flag)], otherDashes) || flagOf(cmd, name) == nil {
 			continue
 		}
-		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q begins with a dash that is not the one of flags", arg),
-			Detail: "Maybe it was copied from a web page or a document. Nothing was done.", Remedy: "type the dash yourself: " + words.Argument("-"+flag)}
+		return diag.Diagnostic{Severity: diag.Error,
+			Summary: fmt.Sprintf("%q starts with a typographic dash instead of a hyphen", arg),
+			Detail:  "It may have been copied from a web page or a document. Nothing was done.",
+			Remedy:  "retype the hyphen: " + words.Argument("-"+flag)}
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ const (
 	toGetFiles = "to get files out of a backup: requeen backup files ID"
 	toDestroy  = "requeen never deletes a swarm. To remove nodes, remove them from the configuration and set prune_nodes"
 	toReplace  = "to plan for one node: requeen plan -target=NODE"
-	toHurry    = "leave it out: requeen decides by itself how much it does at once"
+	toHurry    = "leave it out: requeen decides by itself how much to do in parallel"
 )
 
 // elsewhere are words and flags that other tools have for what is done otherwise here, and what to type. A
@@ -49,7 +49,7 @@ var elsewhere = map[string]string{
 	"taint":          toReplace,
 	"workspace":      "each cluster has its own directory: requeen -chdir=DIR plan",
 
-	"plan -auto-approve": "to run a plan without a question: requeen apply -auto-approve",
+	"plan -auto-approve": "to run a plan without confirmation: requeen apply -auto-approve",
 	"plan -destroy":      toDestroy,
 	"apply -destroy":     toDestroy,
 	"plan -replace":      toReplace,

@@ -19,11 +19,11 @@ import (
 // command would do something else than was meant, such as plan without the restore. Without quotes such a
 // variable leaves nothing, and the next flag passes for the value.
 func checkEmpty(cmd *cobra.Command, args []string) error {
-	const maybe = "Maybe a variable of your shell is empty. Nothing was done."
+	const maybe = "A shell variable may be empty. Nothing was done."
 	passesOn := cmd.Annotations["passes-on"] == "true" || cmd.Name() == cobra.ShellCompRequestCmd // the words of another command line
 	if slices.Contains(args, "") && !passesOn {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "An argument of " + cmd.CommandPath() + " is empty", Detail: maybe,
-			Remedy: "to see what it takes: " + cmd.CommandPath() + " -help"}
+			Remedy: "to see its arguments: " + cmd.CommandPath() + " -help"}
 	}
 	var wrong error
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -42,7 +42,7 @@ func checkEmpty(cmd *cobra.Command, args []string) error {
 			Remedy: fmt.Sprintf("add the value, or remove -%s", f.Name)}
 		for _, value := range values {
 			if name := flagIn(cmd, value); name != "" {
-				d.Detail = fmt.Sprintf("The flag -%s stands in its place. %s", name, maybe)
+				d.Detail = fmt.Sprintf("It is directly followed by the flag -%s. %s", name, maybe)
 				wrong = d
 			} else if value == "" && !mayBeEmpty(cmd.Name(), f.Name) {
 				wrong = d
@@ -92,8 +92,9 @@ func checkPaths(cmd *cobra.Command) error {
 			}
 			writesToStdout := cmd.Name() == "files" || cmd.Name() == "dump"
 			if value == "-" && f.Name == "out" && !writesToStdout {
-				wrong = diag.Diagnostic{Severity: diag.Error, Summary: "-out can't be the standard output",
-					Detail: `It would make a file or directory with the name "-". Nothing was done.`, Remedy: "give -out a name"}
+				wrong = diag.Diagnostic{Severity: diag.Error, Summary: "This command can't write -out to standard output",
+					Detail: `It would create a file or directory named "-". Nothing was done.`,
+					Remedy: "use a file or directory name in -out"}
 			}
 		}
 	})
@@ -146,7 +147,8 @@ func checkEnvironment() error {
 	for _, name := range []string{"RQ_SSH_CONFIG", "RQ_HELPER", "RQ_RESTIC", "RQ_LOG"} {
 		if diag.HasSecret(os.Getenv(name)) {
 			return diag.Diagnostic{Severity: diag.Error, Summary: name + " holds a private key or a token",
-				Detail: "It takes the name of a file. Nothing was done.", Remedy: "set it to such a name, or: unset " + name}
+				Detail: "This variable must be a file name. Nothing was done.",
+				Remedy: "set it to a file name, or: unset " + name}
 		}
 	}
 	return nil
@@ -204,7 +206,8 @@ func directoryTyped(cmd *cobra.Command, args []string) error {
 			name += " …" // what else was typed stays
 		}
 	})
-	return diag.Diagnostic{Severity: diag.Error, Summary: "The directory of a configuration stands after -chdir",
-		Detail: fmt.Sprintf("requeen reads all *.rq.hcl files in it. You typed %q behind %s. Nothing was done.", args[0], cmd.CommandPath()),
+	return diag.Diagnostic{Severity: diag.Error, Summary: "Use -chdir to name the configuration's directory",
+		Detail: fmt.Sprintf("requeen reads all *.rq.hcl files in that directory. You typed %q after %s. "+
+			"Nothing was done.", args[0], cmd.CommandPath()),
 		Remedy: root + " " + name}
 }

@@ -12,52 +12,53 @@ import (
 )
 
 // applyMore is for the man page.
-const applyMore = `Interrupted runs: run apply again to finish them. If the run has not replaced or
-destroyed anything yet, destructive steps need your approval again. If its plan has
-expired or something that it relies on has changed, requeen closes the run and plans
-again. The approval still holds if the run has begun to replace something and the new
-plan has no new effects. requeen abandon gives a run up at once. With -restore, requeen
-gives an interrupted backup up: it would hold what you want to replace.
+const applyMore = `Interrupted runs: run apply again to finish them. If the run has not replaced or destroyed
+anything yet, destructive steps need your approval again. If its plan has expired or
+something that it relies on has changed, requeen closes the run and plans again. The
+approval still holds if the run has begun to replace something and the new plan has no new
+effects. requeen abandon gives up a run immediately. With -restore, requeen gives up an
+interrupted backup, because it would contain the data that you want to replace.
 
-Stopped managers: a manager that was stopped for a backup is started again by its own
-host, even if requeen is cut off. A manager that a recovery stopped stays down until
-the recovery starts it, even after a reboot; requeen status lists it.
+Stopped managers: a manager that was stopped for a backup is restarted by its own host, even
+if requeen loses its connection. A manager that a recovery stopped stays down until the
+recovery starts it, even after a reboot; requeen status lists it.
 
-A plan file: requeen takes the lock and plans the same request again, with the same
-backup. It runs the file's steps only if the changes are the same and no service fares
-worse. Otherwise it prints the difference and changes nothing (RQ403). It also refuses
-the plan if another configuration has been applied since. A plan that was already
-applied does nothing.
+Plan files: requeen takes the lock and plans the same request again, with the same backup.
+It runs the file's steps only if the changes are the same and the forecast is no worse for
+any service. Otherwise it prints the difference and changes nothing (RQ403). It also refuses
+the plan if another configuration has been applied since. A plan that was already applied
+does nothing.
 
-Without a repository: -lock=false takes no lock at all, neither in the cluster nor in
-a repository. Only locks on the hosts keep a second run away. A recovery still works,
-and a restore only reads its backup. Steps that store a backup or change the nodes of
-the swarm are refused; plan -lock=false leaves them out.
+Without a repository: -lock=false takes no lock in the cluster or in a repository. Only the
+locks on the hosts prevent a concurrent run. A recovery still works, and a restore only
+reads its backup. Steps that store a backup or change the nodes of the swarm are refused;
+plan -lock=false omits them.
 
-If the terminal is lost, the run continues to its end. kill does the same as Ctrl-C.
+If the terminal disconnects, the run continues to its end. kill has the same effect as
+Ctrl-C.
 
-If a backup is due and no step makes it, its on_failure hook runs, whatever the other
-steps did.`
+If a backup is due and no step makes it, its on_failure hook runs, regardless of the result
+of the other steps.`
 
 func newApplyCommand(a *app) *cobra.Command {
 	var opts operation.ApplyOptions
 	cmd := &cobra.Command{
 		Use:   "apply [FILE]",
 		Short: "Run a plan, or make one and run it",
-		Long: `Without FILE, apply makes a plan, shows it, asks you, and runs it. If an earlier run
-was interrupted, it finishes that run first. With FILE, it runs exactly that plan
-without asking, and refuses it if the swarm has changed since.
+		Long: `Without FILE, apply makes a plan, shows it, asks for confirmation, and runs it. If an
+earlier run was interrupted, it finishes that run first. With FILE, it runs exactly that
+plan without asking, and refuses it if the swarm has changed since.
 
-Destructive steps run only if you approve them: with -digest (the whole reviewed
-plan) or with -approve (single codes). -auto-approve does not approve them.
+Destructive steps run only if you approve them: with -digest (the whole reviewed plan) or
+with -approve (individual codes). -auto-approve does not approve them.
 
-Ctrl-C finishes the current step, brings a stopped manager back, and ends there.
-A second Ctrl-C ends at once; the host then restarts its manager by itself.
+Ctrl-C finishes the current step, restarts a stopped manager, and exits. A second Ctrl-C
+exits immediately; the host then restarts its manager by itself.
 
-Exit status: 1 after an error, if a problem is unsolved, if an application that this or
-an earlier run has changed is not as planned, or if a service runs without its data.
-Otherwise 0. The last line gives the result, and names what still needs attention.
-A recovery or a restore does not fail for a backup or a node that it leaves for later.`,
+Exit status: 1 after an error, if a problem is unsolved, if an application that this or an
+earlier run has changed is not as planned, or if a service runs without its data. Otherwise
+0. The last line gives the result, and names what still needs attention. A recovery or a
+restore does not fail because it postpones a backup or a change to a node.`,
 		Annotations: map[string]string{more: applyMore},
 		Example: `  requeen apply
   requeen apply -restore=yesterday -only=application.shop
@@ -78,7 +79,8 @@ A recovery or a restore does not fail for a backup or a node that it leaves for 
 			switch {
 			case err != nil:
 			case strings.ContainsAny(opts.Digest, "./"):
-				err = diag.Diagnostic{Severity: diag.Error, Summary: "-digest has a file's name in place of a digest", Detail: "Nothing was changed.",
+				err = diag.Diagnostic{Severity: diag.Error, Summary: "The value of -digest is a file name, not a digest",
+					Detail: "Nothing was changed.",
 					Remedy: "copy the line from the end of the plan: requeen apply -digest sha256:… FILE"}
 			case len(args) == 1:
 				err = a.keepSummary(a.operations.ApplyFile(cmd.Context(), opts, known, args[0]))
@@ -96,9 +98,14 @@ A recovery or a restore does not fail for a backup or a node that it leaves for 
 	requestFlags(cmd, &opts.Request, "without FILE: ")
 	a.compactFlag(cmd)
 	a.verboseFlag(cmd)
-	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "without FILE: don't ask (does not approve destructive steps)")
+	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false,
+		"without FILE: skip the confirmation (does not approve destructive steps)")
 	cmd.Flags().StringVar(&opts.Digest, "digest", "", "run only the plan with this `DIGEST`, and approve all of its steps")
-	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "approve destructive steps by their `CODES`, separated by commas; RQ188:SOURCE accepts the copy that a service runs with, RQ191:SOURCE a suspect copy, RQ451:service.NAME or RQ451:container.NAME@NODE one that is not as planned, RQ189 vanished backups, and RQ106 a swarm that you emptied")
+	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil,
+		"approve destructive steps by their `CODES`, separated by commas; some codes accept a problem: "+
+			"RQ188:SOURCE (the copy of the data that a service now uses), RQ191:SOURCE (a suspect copy), "+
+			"RQ451:service.NAME or RQ451:container.NAME@NODE (not running as planned), "+
+			"RQ189 (vanished backups), RQ106 (a swarm that you emptied)")
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=apply-stream); needs FILE or -auto-approve")
 	a.questionsFlag(cmd)
 	return cmd

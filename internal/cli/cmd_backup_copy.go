@@ -10,19 +10,18 @@ func newBackupCopyCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "copy -to REPOSITORY ID|latest",
 		Short: "Copy a backup to another repository",
-		Long: `Copies a backup into another repository, under the same ID. requeen checks every file
-while it copies and again afterwards. If the copy is interrupted, run the same command
-again.
+		Long: `Copies a backup into another repository, under the same ID. requeen checks every file while
+it copies and again afterwards. If the copy is interrupted, run the same command again.
 
-If both repositories have the same recipients, no key is needed. Otherwise requeen
-decrypts the backup and encrypts it for the other repository.
+If both repositories have the same recipients, no key is needed. Otherwise requeen decrypts
+the backup and encrypts it for the other repository.
 
--to names a repository of the configuration. -to-url is the URL of any other; the files
-are copied there unchanged. An unsigned backup stays unsigned, so a repository with a
-verify_key does not accept it.
+-to names a configured repository. -to-url is the URL of any other repository; the files are
+copied there unchanged. An unsigned backup stays unsigned, so a repository with a verify_key
+does not accept it.
 
 You don't need this command for repositories that a backup block lists in copies: apply
-copies backups there by itself.`,
+copies backups there automatically.`,
 		Example:           "  requeen backup copy -to nas latest\n  requeen backup copy -from offsite -to-url file:///media/stick/backups 20260301T031000Z-0a1b2c",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeLatest,
@@ -32,9 +31,10 @@ copies backups there by itself.`,
 	}
 	a.varFlags(cmd)
 	a.lockTimeoutFlag(cmd)
-	cmd.Flags().StringVar(&opts.From, "from", "", "copy from the repository `NAME` (default any but that of -to)")
-	cmd.Flags().StringVar(&opts.To, "to", "", "store it in the repository `NAME`")
-	cmd.Flags().StringVar(&opts.ToURL, "to-url", "", "store it in the repository at `URL`, which need not be in the configuration")
+	cmd.Flags().StringVar(&opts.From, "from", "", "copy from the repository `NAME` (default any repository other than -to)")
+	cmd.Flags().StringVar(&opts.To, "to", "", "store the copy in the repository `NAME`")
+	cmd.Flags().StringVar(&opts.ToURL, "to-url", "",
+		"store the copy in the repository at `URL`, which need not be in the configuration")
 	a.jsonFlag(cmd)
 	return cmd
 }

@@ -7,19 +7,19 @@ func newBackupDiffCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "diff ID|latest|live ID|latest|live",
 		Short: "Compare two backups, or a backup with the running swarm",
-		Long: `Shows what differs in the second backup: services, secrets, configs, networks and nodes.
-For volumes and directories it says which side has them, and for an image also whether its
-tag stands for another ID. Of two backups it also lists the tables whose number of rows
-differs. requeen decrypts both backups in memory.
+		Long: `Shows how the second backup differs from the first: services, secrets, configs, networks and
+nodes. It lists the volumes, directories and images that only one of them contains, and the
+tags that refer to different image IDs. When it compares two backups, it also lists the
+tables whose row counts differ. requeen decrypts both backups in memory.
 
 With -in, it compares the files of one volume or directory in two backups instead, by their
-sizes and times.
+sizes and modification times.
 
-Use live for the running swarm. requeen backup diff ID live shows what has changed since
-the backup; requeen backup diff live ID shows what a restore would change.
+Use live for the running swarm. requeen backup diff ID live shows what has changed since the
+backup; requeen backup diff live ID shows what a restore would change.
 
 Secret values, environment variables, command lines, driver options, and labels that look
-like a password or a key are never shown, only that they differ.
+like a password or a key are never shown. The output only says that they differ.
 
 A backup of an auto-locked swarm needs its unlock key: the one stored with it, or
 cluster.unlock_key.`,

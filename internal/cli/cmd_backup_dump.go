@@ -9,20 +9,22 @@ func newBackupDumpCommand(a *app) *cobra.Command {
 	var opts backup.DumpOptions
 	cmd := &cobra.Command{
 		Use:   "dump ID|latest [DATABASE]",
-		Short: "Write a database of a backup to a file",
-		Long: `Writes a database of a backup to a file, as its own dump program does: SQL, or for MongoDB an
-archive of mongodump. DATABASE is the name of its service or of its volume. It may be left
-out if the backup holds just one. latest is the newest backup that holds it.
+		Short: "Write a database from a backup to a file",
+		Long: `Writes a database from a backup to a file, in the format of the database's own dump tool:
+SQL, or a mongodump archive for MongoDB. DATABASE is the name of its service or volume. You
+can omit it if the backup contains only one database. latest means the newest backup that
+contains the database.
 
-The server is started from the backup as in a drill: from its own image, on a copy, in a container
-without a network. That runs on the node where the database was copied, needs room there, and is
-removed afterwards. The live database is not touched, and no password is needed.
+As in a drill, the server is started from its own image, on a copy of the data, in a
+container without a network. The container runs on the node where the database was backed
+up, needs free space on that node, and is removed afterwards. The live database is not
+touched, and no password is needed.
 
-Of Redis, Valkey and SQLite the data file itself is written, and no host is contacted. If the data
-are in several files, use requeen backup files. The dump of a database block is named by its
-label, and written as it was stored.
+For Redis, Valkey and SQLite, the data file itself is written, and no host is contacted. If
+the data is in several files, use requeen backup files. For a database block, DATABASE is
+the block's label, and the dump is written as it was stored.
 
-FILE gets mode 0600, and appears only once it is complete. Nothing is written over.
+FILE gets mode 0600, and appears only once it is complete. No file is overwritten.
 
 Exit status: 0 if the dump is complete; 1 if not.`,
 		Example: `  requeen backup dump latest shop_db -out shop.sql
@@ -34,9 +36,10 @@ Exit status: 0 if the dump is complete; 1 if not.`,
 		},
 	}
 	a.repositoryFlags(cmd)
-	cmd.Flags().StringVar(&opts.Out, "out", "", "write to the new file `FILE`, or to the standard output with - (required)")
-	cmd.Flags().StringVar(&opts.Database, "database", "", "only the database `NAME` of the server")
-	cmd.Flags().StringVar(&opts.Table, "table", "", "with -database: only the table or collection `NAME`")
-	cmd.Flags().StringVar(&opts.On, "on", "", "start the server on `NODE`, which needs its image (default the database's node)")
+	cmd.Flags().StringVar(&opts.Out, "out", "", "write to the new file `FILE`, or to standard output with - (required)")
+	cmd.Flags().StringVar(&opts.Database, "database", "", "dump only the database `NAME`")
+	cmd.Flags().StringVar(&opts.Table, "table", "", "with -database: dump only the table or collection `NAME`")
+	cmd.Flags().StringVar(&opts.On, "on", "",
+		"start the server on `NODE`, which must have the server's image (default the database's node)")
 	return cmd
 }

@@ -6,29 +6,30 @@ func newBackupFilesCommand(a *app) *cobra.Command {
 	var out string
 	cmd := &cobra.Command{
 		Use:   "files ID|latest VOLUME [PATH...]",
-		Short: "List the files of a volume or directory in a backup, or get some back",
-		Long: `Lists what a backup holds of a volume or a directory: the mode, the size, the time and the
-name of each file. VOLUME is the label of its block, such as pgdata; write volume.pgdata or
-directory.pgdata if both exist. What applications found goes by its Docker name or its path, such
-as shop_uploads or /etc/traefik; add @NODE if several nodes have it. latest is the newest backup
-that holds it.
+		Short: "List or extract the files of a volume or directory in a backup",
+		Long: `Lists the files of a volume or directory in a backup, with their modes, sizes and
+modification times. VOLUME is the label of its block, such as pgdata; write volume.pgdata or
+directory.pgdata if both exist. For a source that an applications block found, use its
+Docker name or its path, such as shop_uploads or /etc/traefik; add @NODE if several nodes
+have it. latest means the newest backup that contains the source.
 
-PATH picks files by their names in the list. * stands for any part of a name, and a directory
-for all that is in it. A PATH between two stars, such as *mueller*, fits names at any depth.
-Quote a PATH with a *, so that your shell leaves it alone.
+PATH selects files by their names in the list. * matches any part of a name, and a directory
+selects everything in it. A PATH between two asterisks, such as *mueller*, matches names at
+any depth. Quote a PATH that contains *, so that your shell does not expand it.
 
-With -out the files are written into DIR, with their modes and times; they belong to you.
-Nothing is written over, and nothing outside DIR. Links that lead out of DIR, devices and pipes
-are left out and named. -out=- writes one file to the standard output.
+With -out, the files are written into DIR with their modes and times, and are owned by you.
+No file is overwritten, and nothing is written outside DIR. Devices, pipes and links that
+point outside DIR are skipped and listed. -out=- writes one file to standard output.
 
-The archive is read to its end, so that damage is found. Damaged parts come from another
-repository. If none has them, the exit status is 1: of an incremental backup the other files
-are written and the lost ones named, and of a full archive nothing stays in DIR.
-To put a whole volume back in its place, use
-requeen plan -restore=latest -only=volume.pgdata.
+The whole archive is read, so that any damage is detected. Damaged parts are read from
+another repository. If no repository has an intact copy, the exit status is 1. For an
+incremental backup, the other files are then written and the lost ones are listed. For a
+full archive, nothing is left in DIR.
 
-Exit status: 0 if all went well; 1 after an error, if no file fits a PATH, or if something was
-left out.`,
+To restore a whole volume in place, use requeen plan -restore=latest -only=volume.pgdata.
+
+Exit status: 0 on success; 1 after an error, if no file matches a PATH, or if something was
+skipped.`,
 		Example: `  requeen backup files latest pgdata
   requeen backup files latest /etc/traefik/acme.json -out -
   requeen backup files latest uploads "2025/*.pdf" -out found
@@ -40,6 +41,6 @@ left out.`,
 		},
 	}
 	a.repositoryFlags(cmd)
-	cmd.Flags().StringVar(&out, "out", "", "write the files into `DIR`, or one file to the standard output with -")
+	cmd.Flags().StringVar(&out, "out", "", "write the files into `DIR`, or one file to standard output with -")
 	return cmd
 }

@@ -23,23 +23,24 @@ func newBackupGetCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get -config -out DIR [ID|latest]",
 		Short: "Get the configuration files out of a backup",
-		Long: `Writes the configuration files of a backup into the new or empty directory of -out.
-Without an ID, it takes the newest backup that has them.
+		Long: `Writes the configuration files of a backup into the new or empty directory given by -out.
+Without an ID, it uses the newest backup that contains them.
 
-On a new machine you only need -url, the URL of the repository, and -identity, the file
-with the key. If the backups are signed, also give the public key with -verify-key.
-Otherwise somebody who can write to the repository could give you a false configuration.
+On a new machine you only need -url, the URL of the repository, and -identity, the file with
+the key. If the backups are signed, also give the public key with -verify-key. Otherwise
+anyone who can write to the repository could give you a forged configuration.
 
 requeen writes that URL and the path of that identity into the repository block. -host
-gives a node a new host, and writes its address and connection: with sudo, if the user
-is not root. If ssh uses a name, or another address than the swarm is to use, add the
-swarm's after a comma: -host m1=ssh://root@new1,10.0.0.21 or -host m1=local,10.0.0.21.
-With fewer hosts than before, name the node that takes a lost one's place and gets its
+assigns a new host to a node, and writes its address and connection, with sudo if the user
+is not root. If SSH uses a hostname, or a different address from the swarm, add the swarm's
+address after a comma: -host m1=ssh://root@new1,10.0.0.21 or -host m1=local,10.0.0.21. If
+you have fewer hosts than before, name the node that replaces a lost node and receives its
 data: -host w1=m1.
 
-Values from the environment or from -var are in no backup. Files of -var-file from other
-directories are in outside/. A file that file() reads is in the backup if nonsensitive()
-covers all of it and it holds no key. requeen names the other ones.
+Values from the environment or from -var are never backed up. -var-file files from other
+directories are written to outside/. A file that file() reads is in the backup if
+nonsensitive() covers all of it and it contains no key. requeen lists the files that are
+missing.
 
 To restore the swarm itself: requeen plan -restore=latest`,
 		Example: `  requeen backup get -config -out prod -url file:///mnt/nas/swarm-backups -identity requeen-identity.txt
@@ -60,12 +61,15 @@ To restore the swarm itself: requeen plan -restore=latest`,
 	a.repositoryFlags(cmd)
 	a.jsonFlag(cmd)
 	cmd.Flags().BoolVar(&config, "config", false, "get the configuration files (required)")
-	cmd.Flags().StringVar(&opts.Out, "out", "", "write them into the new or empty directory `DIR` (required)")
+	cmd.Flags().StringVar(&opts.Out, "out", "", "write the files into the new or empty directory `DIR` (required)")
 	cmd.Flags().StringVar(&opts.URL, "url", "", "use the repository at `URL`; needs no configuration")
 	cmd.Flags().StringVar(&opts.Identity, "identity", "", "with -url: decrypt with the key (identity) in `FILE`")
 	cmd.Flags().StringArrayVar(&opts.VerifyKeys, "verify-key", nil, "with -url: only accept backups signed with the public key `KEY`; may be repeated")
-	cmd.Flags().StringVar(&opts.Cluster, "cluster", "", "with -url: the cluster `NAME`, if the repository has several with the nodes of -host")
-	cmd.Flags().StringArrayVar(&hosts, "host", nil, "give a node a new host, as `NODE=HOST`: m1=ssh://USER@ADDRESS, or w1=m1 for that of another node; may be repeated")
+	cmd.Flags().StringVar(&opts.Cluster, "cluster", "",
+		"with -url: the cluster `NAME`, if the repository has several clusters with the nodes given by -host")
+	cmd.Flags().StringArrayVar(&hosts, "host", nil,
+		"assign a new host to a node, as `NODE=HOST`: m1=ssh://USER@ADDRESS, or w1=m1 to use another node's host; "+
+			"may be repeated")
 	return cmd
 }
 
@@ -93,22 +97,28 @@ func newHosts(values []string) ([]schema.NewHost, error) {
 	for _, value := range values {
 		h, err := newHost(value)
 		if err != nil { // the value is not shown: it may hold a password
-			return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-host is wrong", Detail: fmt.Sprintf("Number %d can't be used: %s. Nothing was done.", len(hosts)+1, err),
+			return nil, diag.Diagnostic{Severity: diag.Error, Summary: "A value of -host is not valid",
+				Detail: fmt.Sprintf("Value number %d can't be used: %s. Nothing was done.", len(hosts)+1, err),
 				Remedy: "write -host m1=ssh://root@10.0.0.21, or with a name: -host m1=ssh://root@new1,10.0.0.21"}
 		}
 		for _, other := range hosts {
 			if other.Node == h.Node || h.Address != "" && other.Address == h.Address {
 				return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-host names a node or an address twice",
-					Detail: fmt.Sprintf("It has %s at %s, and %s at %s. Nothing was done.", other.Node, cmp.Or(other.Address, other.Successor), h.Node, cmp.Or(h.Address, h.Successor)),
-					Remedy: "name each once. To put two nodes on one host, give one the name of the other: -host w1=m1"}
+					Detail: fmt.Sprintf("It assigns %s to %s, and %s to %s. Nothing was done.", other.Node,
+						cmp.Or(other.Address, other.Successor), h.Node, cmp.Or(h.Address, h.Successor)),
+					Remedy: "name each node and address once. To put two nodes on one host, " +
+						"assign one node to the other: -host w1=m1"}
 			}
 		}
 		hosts = append(hosts, h)
 	}
 	for _, h := range hosts {
 		if slices.ContainsFunc(hosts, func(other schema.NewHost) bool { return other.Node == h.Successor && other.Successor != "" }) {
-			return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-host gives a node the place of one that is gone",
-				Detail: fmt.Sprintf("%s is to go to %s, which gets no host either. Nothing was done.", h.Node, h.Successor), Remedy: "name a node that has a host: -host w1=m1"}
+			return nil, diag.Diagnostic{Severity: diag.Error,
+				Summary: "-host assigns a node to another node that has no host",
+				Detail: fmt.Sprintf("%s is assigned to %s, which is itself assigned to another node. "+
+					"Nothing was done.", h.Node, h.Successor),
+				Remedy: "name a node that has a host: -host w1=m1"}
 		}
 	}
 	return hosts, nil

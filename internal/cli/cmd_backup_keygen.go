@@ -17,13 +17,13 @@ func newBackupKeygenCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keygen -out FILE",
 		Short: "Make a key to sign backups",
-		Long: `Makes the key pair for signed backups. The private key is written to the new file of
--out (mode 0600), the public key is printed. Nothing is contacted.
+		Long: `Generates the key pair for signed backups. The private key is written to the new file given
+by -out (mode 0600), and the public key is printed. Nothing is contacted.
 
-Put the public key into verify_key of the repository block, and the private key's file
-into sign_key where apply makes backups. From then on, requeen ignores backups without
-this signature, so that nobody who can write to the repository can slip in a false one.
-Earlier backups are ignored too, as long as verify_key is set.`,
+In the repository block, set verify_key to the public key. On machines that make backups,
+also set sign_key to the private key's file. From then on, requeen ignores backups without
+this signature, so that write access to the repository is not enough to forge one. Earlier
+backups are ignored too, as long as verify_key is set.`,
 		Example: "  requeen backup keygen -out sign.key",
 		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {

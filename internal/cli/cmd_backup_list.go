@@ -9,14 +9,15 @@ func newBackupListCommand(a *app) *cobra.Command {
 		Aliases: []string{"ls"},
 		Short:   "List the backups, newest first",
 		Long: `Lists the backups of this cluster in all repositories, newest first. DATA counts the
-volumes and directories in a backup, and its images. If a repository can't be read, the
-others are still listed, and the exit status is 1.`,
+volumes, directories and images in a backup. If a repository can't be read, the others are
+still listed, and the exit status is 1.`,
 		Example: "  requeen backup list\n  requeen backup list -repository offsite -json",
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.backups.ListBackups(cmd.Context(), verbose) },
 	}
 	a.repositoryFlags(cmd)
 	a.jsonFlag(cmd)
-	cmd.Flags().BoolVar(&verbose, "verbose", false, "also show the node, the raft position, the swarm's objects and the levels of checks")
+	cmd.Flags().BoolVar(&verbose, "verbose", false,
+		"also show the node, the raft position, the swarm's objects and the verification levels")
 	return cmd
 }

@@ -16,28 +16,30 @@ func newBackupPinCommand(a *app) *cobra.Command {
 	var reason string
 	cmd := &cobra.Command{
 		Use:   "pin ID|latest",
-		Short: "Keep a backup, whatever the rules of keep say",
-		Long: `Pins a backup: neither apply nor backup prune removes it until you unpin it. Do this
-before an upgrade, for example. ID may be shortened.
+		Short: "Keep a backup regardless of the keep rules",
+		Long: `Pins a backup: neither apply nor backup prune removes it until you unpin it. Do this before
+an upgrade, for example. ID may be shortened.
 
-Each declared repository that holds the backup is told. Copies that are made later are
-pinned, too. To pin a backup again changes the reason.
+The pin is stored in each configured repository that holds the backup. Copies that are made
+later are pinned too. Pinning a backup again changes the reason.
 
-Releases of requeen before this one know no pins: their prune removes the backup.
+Earlier releases of requeen ignore pins, so their prune can remove the backup.
 
-Exit status: 0 if the backup is pinned wherever it is; 1 after an error, or if a
-repository can't be reached.`,
+Exit status: 0 if every copy of the backup is pinned; 1 after an error, or if a repository
+can't be reached.`,
 		Example:           "  requeen backup pin latest -reason=upgrade\n  requeen backup pin 20250310T030001Z-5f0c9a",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(reason) > longestReason || strings.ContainsAny(reason, "\n\r") {
-				return diag.Diagnostic{Severity: diag.Error, Summary: "The reason is too long", Detail: fmt.Sprintf("It is one line of at most %d bytes.", longestReason), Remedy: "shorten -reason"}
+				return diag.Diagnostic{Severity: diag.Error, Summary: "The reason is too long",
+					Detail: fmt.Sprintf("It must be one line of at most %d bytes.", longestReason),
+					Remedy: "shorten -reason"}
 			}
 			return a.backups.Pin(cmd.Context(), args[0], reason)
 		},
 	}
 	a.repositoryFlags(cmd)
-	cmd.Flags().StringVar(&reason, "reason", "", "say why, as `TEXT`: backup list and plans show it")
+	cmd.Flags().StringVar(&reason, "reason", "", "record `TEXT` as the reason; backup list and plans show it")
 	return cmd
 }

@@ -18,15 +18,15 @@ func newBackupPolicyCommand(a *app) *cobra.Command {
 	var expiry bool
 	cmd := &cobra.Command{
 		Use:   "policy URL",
-		Short: "Print the policy that keeps a bucket's backups safe from the server",
+		Short: "Print a bucket policy that protects backups from a compromised server",
 		Long: `Prints the policy for the server's key as JSON, or the bucket's expiry rule. With both,
-deleted backups can be read for 30 more days. URL is the repository's, s3://BUCKET/PATH.
+deleted backups can be read for 30 more days. URL is the repository's URL, s3://BUCKET/PATH.
 No configuration is needed, and nothing is contacted.
 
 As the bucket's administrator, and not on the server: turn on versioning, set the expiry
-rule, and make a key with the policy. Export that key, check it with requeen validate
--repository, and give it to the schedule with requeen apply.
-The steps for each provider: requeen explain protect-bucket
+rule, and create a key with the policy. Export that key, check it with requeen validate
+-repository, and give it to the schedule with requeen apply. The steps for each provider:
+requeen explain protect-bucket
 
 Exit status: 0 if the text was printed; 1 after an error.`,
 		Example: "  requeen backup policy s3://backups/swarm > policy.json\n  requeen backup policy -expiry s3://backups/swarm > expiry.json",
@@ -42,9 +42,11 @@ Exit status: 0 if the text was printed; 1 after an error.`,
 			case len(problems) > 0:
 				return refuse(problems[0].Text, problems[0].Remedy)
 			case cmd.Flags().Changed("principal") && (principal == "" || principal == "*" || expiry):
-				return refuse("-principal names one user, and only for the policy", "give the ARN of the server's key, without -expiry")
+				return refuse("-principal must name one user, and can't be used with -expiry",
+					"give the ARN of the server's key, without -expiry")
 			case len(readers) > 0 && principal == "", slices.Contains(readers, ""), slices.Contains(readers, "*"):
-				return refuse("-reader names one user, and needs -principal", "give the ARN of your own key with -reader, and that of the server's key with -principal")
+				return refuse("-reader must name one user, and needs -principal",
+					"give the ARN of your own key with -reader, and that of the server's key with -principal")
 			}
 			prefix := strings.TrimPrefix(strings.Trim(u.Path, "/")+"/", "/")
 			text := bucketpolicy.Policy(u.Host, prefix, principal, readers...)

@@ -6,25 +6,25 @@ func newBackupRemoveCommand(a *app) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use:   "remove ID...",
-		Short: "Remove one backup for good",
-		Long: `Removes one backup from each declared repository that holds it, or with -repository from
-that one alone. It shows what goes, and asks first. ID may be shortened. Several
-backups are removed one after the other.
+		Short: "Delete a backup permanently",
+		Long: `Deletes a backup from each configured repository that holds it, or only from the one given
+by -repository. It shows what it will delete, and asks for confirmation. ID may be
+shortened. Several backups are deleted one after the other.
 
-These backups are refused:
+requeen refuses to delete:
 
-  - a pinned one
-  - the newest verified one of the swarm, a volume or a directory
-  - one that a saved plan or an unfinished run of this machine restores
+  - a pinned backup
+  - the newest verified backup of the swarm, a volume or a directory
+  - a backup that a saved plan or an unfinished run on this machine restores
 
--force removes them all the same. To remove what the rules of keep don't keep, use
+-force deletes them anyway. To delete the backups that your keep rules no longer cover, use
 requeen backup prune.
 
-A full repository has no room for a lock. The swarm keeps the lock then, so a manager has
-to answer.
+A full repository has no space for a lock. requeen then uses the swarm's lock, so a manager
+must be reachable.
 
-Exit status: 0 if the backup is removed wherever it was; 1 after an error, after any other
-answer, or if a repository can't be reached.`,
+Exit status: 0 if every copy of the backup was deleted; 1 after an error, if you do not
+confirm, or if a repository can't be reached.`,
 		Example: "  requeen backup remove 20250310T030001Z-5f0c9a\n  requeen backup remove -repository=offsite 20250310T030001Z-5f0c9a",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -39,8 +39,9 @@ answer, or if a repository can't be reached.`,
 	a.repositoryFlags(cmd)
 	a.lockTimeoutFlag(cmd)
 	a.journalFlag(cmd)
-	cmd.Flags().Lookup("repository").Usage = "remove it from the repository `NAME` only"
-	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "don't ask")
-	cmd.Flags().BoolVar(&force, "force", false, "remove it even if it is pinned, the newest of its kind, or still to be restored")
+	cmd.Flags().Lookup("repository").Usage = "delete the backup from the repository `NAME` only"
+	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "skip the confirmation")
+	cmd.Flags().BoolVar(&force, "force", false,
+		"delete the backup even if it is pinned, the newest of its kind, or needed for a pending restore")
 	return cmd
 }

@@ -12,15 +12,18 @@ func newBackupRowsCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rows [TABLE]",
 		Short: "Show when a table lost its rows",
-		Long: `Shows the rows of a table or collection in all backups. If it has lost rows, the last line is the
-command that restores the last backup before that. Redis's keys that don't expire count as the table db0.
+		Long: `Shows the row count of a table or collection in each backup. If the table has lost rows, the
+last line is the command that restores the last backup before the loss. Redis keys that
+don't expire count as the table db0.
 
-Without TABLE it shows every table that lacks most of its former rows, except sessions, queues and caches.
+Without TABLE, it shows every table that has lost most of its rows, except sessions, queues
+and caches.
 
-Counts below 10,000 are exact. Larger ones are estimates, which have to fall by three quarters.
-The names of tables are encrypted, so this needs the identity.
+Counts below 10,000 are exact. Larger counts are estimates, and must fall by three quarters
+to count as a loss. Table names are encrypted, so this command needs the identity.
 
-Exit status: 0 if the counts were read; 1 if no backup has the table, or a backup could not be decrypted.`,
+Exit status: 0 if the counts were read; 1 if no backup has the table, or a backup could not
+be decrypted.`,
 		Example: `  requeen backup rows orders
   requeen backup rows -in shop_db`,
 		Args:              cobra.MaximumNArgs(1),
@@ -32,6 +35,6 @@ Exit status: 0 if the counts were read; 1 if no backup has the table, or a backu
 	}
 	a.repositoryFlags(cmd)
 	cmd.Flags().StringVar(&opts.Source, "in", "", "search only this `VOLUME`, directory or dump")
-	cmd.Flags().BoolVar(&opts.All, "all", false, "show every count, also the older ones")
+	cmd.Flags().BoolVar(&opts.All, "all", false, "show every count, including older ones")
 	return cmd
 }

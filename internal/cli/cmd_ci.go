@@ -33,7 +33,7 @@ func newCICommand(a *app) *cobra.Command {
   schedule      fail on drift, or if status fails
   manual run    plan REQUEEN_REQUEST; with that plan's REQUEEN_DIGEST, apply it
 
-For flags such as -restore, a pull request adds them in a file requests/NAME.txt.
+To pass flags such as -restore, add them to the pull request in a file requests/NAME.txt.
 
 The job needs the file known_hosts beside the configuration, and these secrets:
 
@@ -65,7 +65,8 @@ The job needs the file known_hosts beside the configuration, and these secrets:
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&approval, "approval", "review", "the `ACTION` that approves a plan: review, or merge for a lone maintainer")
+	cmd.Flags().StringVar(&approval, "approval", "review",
+		"the `ACTION` that approves a plan: review, or merge for a single maintainer")
 	cmd.Flags().BoolVar(&validateOnly, "validate-only", false, "only check the configuration and its format; needs no secret")
 	mayBe(cmd, "approval", cobra.CompletionWithDesc("review", "another person approves"), cobra.CompletionWithDesc("merge", "merging approves"))
 	return cmd
@@ -79,7 +80,7 @@ func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) 
 		}
 	}
 	if _, err := privatedir.Sweep(); err != nil {
-		_, _ = fmt.Fprintf(a.Err, "Warning: The keys that a killed job has left could not be removed: %v\n", err)
+		_, _ = fmt.Fprintf(a.Err, "Warning: The keys left behind by a killed job could not be removed: %v\n", err)
 	}
 	job, err := forge.Detect(a.Getenv)
 	switch {
@@ -87,7 +88,9 @@ func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) 
 		return ci.Validate(ctx, cluster).Err()
 	case err != nil:
 		return diag.Diagnostic{Severity: diag.Error, Summary: "This is not a job that requeen ci can run",
-			Detail: err.Error() + ".", Remedy: "run it in a workflow for pull requests, pushes, schedules and manual runs. Elsewhere: requeen plan"}
+			Detail: err.Error() + ".",
+			Remedy: "run it in a workflow for pull requests, pushes, schedules and manual runs. Outside CI: " +
+				"requeen plan"}
 	case job.IsFork:
 		a.Printf("A pull request from a fork is only validated. For a plan, push its commits to a branch.\n")
 		return ci.Validate(ctx, cluster).Err()

@@ -17,11 +17,11 @@ func newConsoleCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "console",
 		Short: "Try expressions",
-		Long: `Reads expressions line by line and prints their values. You can use the variables and
-locals of the configuration, and every function. A line with an open bracket continues
-on the next line. exit ends the console. Sensitive values are shown as (sensitive).
+		Long: `Reads expressions line by line and prints their values. You can use the variables and locals
+of the configuration, and every function. A line with an open bracket continues on the next
+line. exit ends the console. Sensitive values are shown as (sensitive).
 
-When it reads from a pipe, the exit status is 1 if an expression failed.`,
+When the input is a pipe, the exit status is 1 if an expression failed.`,
 		Example: "  requeen console\n  echo 'cidrhost(\"10.0.0.0/24\", 11)' | requeen console",
 		Args:    cobra.NoArgs,
 		RunE:    func(*cobra.Command, []string) error { return a.console() },

@@ -152,7 +152,7 @@ func (a *app) showDiff(path string, old, text []byte) {
 	hidden := func(text []byte) []byte { return []byte(diag.Hide(string(text))) }
 	shown := diff.Diff(path, hidden(old), path+" formatted", hidden(text))
 	if len(shown) == 0 && !bytes.Equal(old, text) {
-		shown = fmt.Appendf(nil, "(only lines of %s with a key change, and these are not shown)\n", path)
+		shown = fmt.Appendf(nil, "(the changed lines of %s contain a key, and are not shown)\n", path)
 	}
 	_, _ = a.Out.Write(shown)
 }

@@ -16,12 +16,12 @@ func newForceUnlockCommand(a *app) *cobra.Command {
 		Use:   "force-unlock NUMBER",
 		Short: "Remove the locks of a dead run",
 		Long: `Removes the locks of a run whose machine is gone for good, both in the swarm and in the
-repositories. NUMBER is in the message of the command that was refused. If the run is
-still alive after all, it notices and starts no further step.
+repositories. NUMBER is in the message of the command that was refused. If the run is in
+fact still active, it notices that and starts no further step.
 
-You rarely need this: if a run has died, the next apply takes over its lock after a
-minute. With -repository, requeen removes only the lock of that repository and contacts
-no host. On a terminal, it asks first.`,
+You rarely need this: if a run has died, the next apply takes over its lock after a minute.
+With -repository, requeen removes only the lock of that repository and contacts no host. On
+a terminal, it asks for confirmation.`,
 		Example: "  requeen force-unlock 12",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -31,7 +31,8 @@ no host. On a terminal, it asks first.`,
 					Remedy: "use the number in the message of the refused command"}
 			}
 			if !force && terminal.IsTerminal(a.In) {
-				question := fmt.Sprintf("If the run that holds lock %d still works, it stops after its current step.\nType yes to remove the lock: ", number)
+				question := fmt.Sprintf("If the run that holds lock %d is still active, "+
+					"it stops after its current step.\nType yes to remove the lock: ", number)
 				if err := a.Confirm(question, "yes", "Nothing was removed.", "-force"); err != nil {
 					return err
 				}
@@ -42,6 +43,6 @@ no host. On a terminal, it asks first.`,
 		},
 	}
 	a.repositoryFlags(cmd)
-	cmd.Flags().BoolVar(&force, "force", false, "don't ask")
+	cmd.Flags().BoolVar(&force, "force", false, "skip the confirmation")
 	return cmd
 }

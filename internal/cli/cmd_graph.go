@@ -24,13 +24,13 @@ func newGraphCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "graph [FILE]",
 		Short: "Draw the steps of a plan as a graph",
-		Long: `Prints the steps of a plan as a graph, grouped by node, with what each step waits for.
-Solid arrow: the next step on the same node. Dashed arrow: it waits for another node,
-because managers are changed one after the other. Steps still run one at a time, in the
-order of their numbers.
+		Long: `Prints the steps of a plan as a graph, grouped by node, with what each step waits for. A
+solid arrow leads to the next step on the same node. A dashed arrow leads to a step that
+waits for another node, because managers are changed one after the other. Steps still run
+one at a time, in the order of their numbers.
 
-With FILE, it draws a saved plan. Without FILE, it makes a plan first, as requeen plan
-does; nothing is changed.
+With FILE, it draws a saved plan. Without FILE, it makes a plan first, as requeen plan does;
+nothing is changed.
 
 dot is for Graphviz; mermaid is for markdown on GitHub and GitLab.`,
 		Example: `  requeen graph | dot -Tsvg > plan.svg

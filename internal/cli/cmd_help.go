@@ -71,10 +71,10 @@ func countArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		}
 		given, remedy := fmt.Sprintf("You typed %q.", args), fmt.Sprintf("for help: %s -help", cmd.CommandPath())
 		if len(args) == 0 {
-			given = "You typed nothing after that."
+			given = "You gave no arguments."
 			remedy = cmp.Or(elsewhere[strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")], remedy)
 		}
-		return diag.Diagnostic{Severity: diag.Error, Summary: "Wrong command line",
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Invalid command line",
 			Detail: fmt.Sprintf("Usage: %s. %s Nothing was done.", usageLine(cmd), given),
 			Remedy: remedy}
 	}

@@ -7,23 +7,23 @@ func newHostCleanupCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cleanup [NODE]…",
 		Short: "Delete what recoveries left on hosts, if it is no longer needed",
-		Long: `Deletes what recoveries and data restores have left on the hosts, if it is no longer
-needed. It lists everything first, says why something must stay, and asks you.
+		Long: `Deletes what recoveries and data restores have left on the hosts, if it is no longer needed.
+It lists everything first, explains what must be kept, and asks for confirmation.
 
-Old swarm directories: each contains the whole cluster, unencrypted. One can be deleted
-once the recovery has finished, the swarm has a leader, and a newer backup has been
-test-decrypted. If it may have changes that were never backed up, requeen deletes it
-only with -without-copy.
+Old swarm directories: each contains the whole cluster, unencrypted. Such a directory can be
+deleted once the recovery has finished, the swarm has a leader, and a newer backup has been
+test-decrypted. If it may have changes that were never backed up, requeen deletes it only
+with -without-copy.
 
-Old application data, replaced by a restore or set aside by a move: it may exist
-nowhere else, so requeen deletes it only with -without-copy. A directory with files that
-your configuration excludes from backups always stays.
+Old application data, replaced by a restore or set aside by a move: it may exist nowhere
+else, so requeen deletes it only with -without-copy. A directory with files that your
+configuration excludes from backups is always kept.
 
-Containers that protect anonymous volumes (requeen-RECOVERY-CONTAINER): requeen deletes
-only the containers, the volumes stay. Note that docker volume prune deletes all
-volumes without a container.
+Containers that protect anonymous volumes (requeen-RECOVERY-CONTAINER): requeen deletes only
+the containers, and keeps the volumes. Note that docker volume prune deletes all volumes
+without a container.
 
-Exit status: 0, even if something stays; 1 after an error.`,
+Exit status: 0, even if something is kept; 1 after an error.`,
 		Example: `  requeen host cleanup
   requeen host cleanup m1 -auto-approve -json`,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -34,8 +34,8 @@ Exit status: 0, even if something stays; 1 after an error.`,
 	a.varFlags(cmd)
 	a.lockTimeoutFlag(cmd)
 	a.journalFlag(cmd)
-	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "don't ask")
-	cmd.Flags().BoolVar(&withoutCopy, "without-copy", false, "also delete what may exist nowhere else")
+	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "skip the confirmation")
+	cmd.Flags().BoolVar(&withoutCopy, "without-copy", false, "also delete data that may exist nowhere else")
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines; deletes only with -auto-approve")
 	return cmd
 }

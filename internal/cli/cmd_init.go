@@ -46,31 +46,32 @@ func newInitCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Write a configuration from a running or broken swarm",
-		Long: `Writes a configuration that matches a running swarm: its nodes, its settings, a
-repository, a backup of the swarm and its applications, which backups stay, and what a
-recovery may do. It lists the volumes, files and images that the first backup will
-take. Nothing on the hosts is changed, and no file is overwritten. If the repository's
-directory is missing on an SFTP server or a mounted share, requeen makes it.
+		Long: `Writes a configuration that matches a running swarm: its nodes, its settings, a repository,
+a backup of the swarm and its applications, the retention rules, and what a recovery may do.
+It lists the volumes, files and images that the first backup will contain. Nothing on the
+hosts is changed, and no file is overwritten. If the repository's directory is missing on an
+SFTP server or a mounted share, requeen creates it.
 
-With -schedule, requeen apply puts a timer on a node, and gives it an ssh key for the
-other nodes and an SFTP server. A bucket's credentials in the environment go there, too.
--notify and -heartbeat name environment variables, because their URLs are secrets.
+With -schedule, requeen apply installs a timer on a node, and gives that node an SSH key for
+the other nodes and for an SFTP server. It also copies a bucket's credentials from the
+environment to that node. -notify and -heartbeat name environment variables, because their
+URLs are secrets.
 
-requeen asks the manager of -from, and reaches the other nodes as the same user, on the
-same port or else on ssh's default one. If the user is not root, it uses sudo.
-Without -new-identity, -identity or -recipient, you have to complete the
-repository block yourself; requeen validate says how.
+requeen reads the swarm from the manager given by -from, and connects to the other nodes as
+the same user, on the same port or else on the default SSH port. If that user is not root,
+it uses sudo. Without -new-identity, -identity or -recipient, you have to complete the
+repository block yourself; requeen validate explains how.
 
-If that manager has no quorum, or its Docker is stopped or crashes, requeen reads the nodes
-from the hosts' disks. The configuration then has a repository only with -repository, and
-requeen plan and requeen apply recover the swarm. An auto-locked swarm needs its unlock
-key in the environment variable UNLOCK_KEY.
+If that manager has no quorum, or its Docker daemon is stopped or crashes, requeen reads the
+nodes from the hosts' disks. The configuration then has a repository only if you give
+-repository, and requeen plan and requeen apply recover the swarm. An auto-locked swarm
+needs its unlock key in the environment variable UNLOCK_KEY.
 
 With -ci, requeen also writes a workflow that plans pull requests and applies merges, and
-prints the secrets to create. known_hosts gets the host keys that your ssh trusts, and
-requeen.pin the checksum of the archive that jobs install. Whoever can push a branch can
-then reach the hosts. For an existing configuration, omit -from. Run it again to add the
-keys of new hosts, or with -ci-archive to replace requeen.pin.`,
+prints the secrets to create. It writes the host keys that your SSH client trusts to
+known_hosts, and the checksum of the archive that jobs install to requeen.pin. Anyone who
+can push a branch can then reach the hosts. For an existing configuration, omit -from. Run
+the command again to add the keys of new hosts, or with -ci-archive to replace requeen.pin.`,
 		Example: `  requeen init -from ssh://root@m1 -out clusters/prod -name prod
   requeen init -from ssh://root@m1 -repository s3://my-bucket/swarm \
       -new-identity ~/requeen-identity.txt -schedule 03:10 -notify ALERT_URL
@@ -83,13 +84,17 @@ keys of new hosts, or with -ci-archive to replace requeen.pin.`,
 	}
 	cmd.Flags().StringVar(&f.from, "from", "", "`MANAGER` of the swarm, as ssh://USER@HOST[:PORT], or local for this machine")
 	cmd.Flags().StringVar(&f.out, "out", ".", "write into `DIR`, and create it if needed")
-	cmd.Flags().StringVar(&f.name, "name", "", "`NAME` of the cluster, and of its directory in every repository (default: that of the swarm's backups or schedule, or else the manager's hostname plus four random characters)")
+	cmd.Flags().StringVar(&f.name, "name", "",
+		"`NAME` of the cluster, and of its directory in every repository (default: "+
+			"the name in the swarm's backups or schedule, or else the manager's hostname plus four random characters)")
 	cmd.Flags().StringVar(&f.become, "become", "", "`HOW` to become root: sudo (default: sudo, if the user is not root)")
 	mayBe(cmd, "become", "sudo")
 	cmd.Flags().StringVar(&f.repository, "repository", "", "`URL` of the repository for backups, such as file:///mnt/nas/swarm-backups or sftp://user@nas/~/swarm-backups")
-	cmd.Flags().StringArrayVar(&f.recipients, "recipient", nil, "age or ssh public `KEY` to encrypt backups for; may be repeated")
-	cmd.Flags().StringVar(&f.identity, "identity", "", "`FILE` with the key (identity) that decrypts backups; without -recipient they are encrypted for it")
-	cmd.Flags().StringVar(&f.newIdentity, "new-identity", "", "make that key, and write it to the new `FILE`")
+	cmd.Flags().StringArrayVar(&f.recipients, "recipient", nil,
+		"age or SSH public `KEY` to encrypt backups for; may be repeated")
+	cmd.Flags().StringVar(&f.identity, "identity", "",
+		"`FILE` with the key (identity) that decrypts backups; without -recipient, backups are encrypted for this key")
+	cmd.Flags().StringVar(&f.newIdentity, "new-identity", "", "generate a new identity, and write it to the new `FILE`")
 	cmd.Flags().StringVar(&f.ci, "ci", "", "write a workflow for `FORGE`: github, gitlab, gitea or forgejo")
 	mayBe(cmd, "ci", pipeline.Forges...)
 	cmd.Flags().StringVar(&f.ciArchive, "ci-archive", "", "`URL` of the requeen archive that jobs install (default: this version's release for linux/amd64)")
@@ -181,7 +186,8 @@ func (a *app) adoptWithRepository(ctx context.Context, in initialize.Input, hasN
 	}
 	// A recovery looks for backups, which a new directory would not have.
 	if !in.ForRecovery && a.backups.MakeRepository(ctx, made.Config, made.Config.Repositories[0]) {
-		_, _ = fmt.Fprintln(a.Err, "The repository's directory was missing, so requeen has made it. If you expected backups there, check the URL, and that its disk is mounted.")
+		_, _ = fmt.Fprintln(a.Err, "The repository's directory was missing, so requeen created it. "+
+			"If you expected backups there, check the URL, and that its disk is mounted.")
 	}
 	for _, r := range a.backups.CheckRepositories(ctx, made.Config) {
 		mayBeUnmounted := r.FirstUse != nil && r.FirstUse.Root
@@ -189,8 +195,10 @@ func (a *app) adoptWithRepository(ctx context.Context, in initialize.Input, hasN
 		made = initialize.Config(in)
 		made.Diagnostics = append(made.Diagnostics, asWarnings(r.Diagnostics())...)
 		if r.Backups > 0 && hasNewKey {
-			made.Diagnostics = append(made.Diagnostics, diag.Diagnostic{Severity: diag.Warning, Summary: "The repository has backups that the new identity does not open",
-				Detail: "Only their old identity does, so keep that too.", Remedy: "to go on with the old one, delete the configuration and run init with -identity FILE"})
+			made.Diagnostics = append(made.Diagnostics, diag.Diagnostic{Severity: diag.Warning,
+				Summary: "The repository has backups that the new identity can't decrypt",
+				Detail:  "They need the old identity, so keep that file too.",
+				Remedy:  "to continue with the old identity, delete the configuration and run init with -identity FILE"})
 		}
 	}
 	return made
@@ -207,7 +215,7 @@ func asWarnings(ds diag.Diagnostics) diag.Diagnostics {
 // connection reads -from and -become.
 func (f initFlags) connection() (schema.Connection, error) {
 	bad := func(detail string) error {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "-from is missing or wrong", Detail: detail,
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-from is missing or not valid", Detail: detail,
 			Remedy: "use one of the swarm's managers: requeen init -from ssh://root@10.0.0.11"}
 	}
 	if f.become != "" && f.become != "sudo" {
@@ -231,8 +239,9 @@ func (f initFlags) connection() (schema.Connection, error) {
 // was copied with its line's end, or is given twice, is put right.
 func (f *initFlags) judge() error {
 	if !schema.IsName(f.name) {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "-name can't be the name of a cluster", Detail: fmt.Sprintf("%q becomes a part of paths and commands. Nothing was done.", f.name),
-			Remedy: "use up to 63 letters, digits, dots, hyphens and underscores. The first is a letter or digit"}
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-name is not a valid cluster name",
+			Detail: fmt.Sprintf("%q would become part of paths and commands. Nothing was done.", f.name),
+			Remedy: "use up to 63 letters, digits, dots, hyphens and underscores, starting with a letter or digit"}
 	}
 	if f.repository != "" {
 		if _, wrong := repourl.Parse(f.repository); len(wrong) > 0 {
@@ -260,7 +269,7 @@ func roomFor(dir string) error {
 	if err != nil || len(there) == 0 {
 		return err
 	}
-	return diag.Diagnostic{Severity: diag.Error, Summary: "There is a configuration already",
+	return diag.Diagnostic{Severity: diag.Error, Summary: "A configuration already exists",
 		Detail: fmt.Sprintf("%s exists. requeen overwrites nothing, and would read two configurations in one directory as one.", there[0]),
 		Remedy: "use another directory: -out DIR"}
 }
@@ -300,11 +309,12 @@ func initText(made initialize.Adopted, o schema.SourceOptions) ([]byte, error) {
 	read, ds := schema.Load(dir, schema.Options{})
 	if ds.HasErrors() {
 		return nil, append(ds, diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't write a valid configuration for this swarm",
-			Detail: "It would have the mistakes above. Nothing was written.",
+			Detail: "It would have the errors above. Nothing was written.",
 			Remedy: "correct them in the swarm or in the flags, then run init again"})
 	}
 	if a, b := initialize.Comparable(&checked), initialize.Comparable(read); a != b {
-		return nil, fmt.Errorf("this is a mistake in requeen: the new configuration does not read as it was written, so nothing was saved\nwritten: %s\nread:    %s", a, b)
+		return nil, fmt.Errorf("this is a bug in requeen: the new configuration differs when it is read back, "+
+			"so nothing was saved\nwritten: %s\nread:    %s", a, b)
 	}
 	return text, nil
 }
@@ -353,7 +363,8 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 	}
 	fmt.Fprintln(a.Out, "Next:")
 	if f.identity != "" {
-		next("keep a copy of %s off the swarm,\n     as in a password manager: without it no backup can be opened", f.identity)
+		next("keep a copy of %s outside the swarm,\n     for example in a password manager: "+
+			"without it no backup can be decrypted", f.identity)
 	}
 	for _, name := range []string{f.notify, f.heartbeat} {
 		if name != "" && os.Getenv(name) == "" {

@@ -17,12 +17,12 @@ func newKeygenCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keygen -out FILE",
 		Short: "Make the key that encrypts and decrypts backups",
-		Long: `Makes the key pair that encrypts backups. The private key (identity) is written to the
-new file of -out (mode 0600). The public key (recipient) is printed. Nothing is
+		Long: `Generates the key pair that encrypts backups. The private key (identity) is written to the
+new file given by -out (mode 0600). The public key (recipient) is printed. Nothing is
 contacted.
 
-Without the identity you can't restore any backup. Keep a copy of the file where it
-survives the loss of all hosts: in a password manager, or on paper.
+Without the identity you can't restore any backup. Keep a copy of the file where it survives
+the loss of all hosts: in a password manager, or on paper.
 
 Signing backups needs another key: requeen backup keygen`,
 		Example: "  requeen keygen -out identity.txt",
@@ -52,7 +52,7 @@ Signing backups needs another key: requeen backup keygen`,
 		},
 	}
 	cmd.Flags().StringVar(&out, "out", "", "write the private key (identity) to the new `FILE` (required)")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON; its identity is the file's name")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON; the identity field holds the file's name")
 	return cmd
 }
 
@@ -60,7 +60,8 @@ Signing backups needs another key: requeen backup keygen`,
 func writeNewKey(path, text string) error {
 	if filestore.IsLostWithContainer(path) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "The private key would be lost with the container",
-			Detail: path + " is not in a directory that is mounted from outside.", Remedy: `use a file in /work, and mount that: docker run -v "$PWD:/work"`}
+			Detail: path + " is not in a directory that is mounted from outside.",
+			Remedy: `use a file in /work, and mount that directory: docker run -v "$PWD:/work"`}
 	}
 	if err := atomicfile.Create(path, []byte(text), 0o600); err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't write the private key",

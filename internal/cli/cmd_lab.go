@@ -11,10 +11,10 @@ func newLabCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lab",
 		Short: "Make and remove a disposable swarm on this machine",
-		Long: `A lab is a real Docker swarm on one Linux machine: every node is a
-systemd-nspawn container with its own systemd, Docker engine, sshd, network
-namespace and address. It needs root on Debian 12; it touches no engine,
-interface, firewall rule or file of the machine.`,
+		Long: `A lab is a real Docker swarm on one Linux machine: every node is a systemd-nspawn container
+with its own systemd, Docker engine, sshd, network namespace and address. It needs root on
+Debian 12, and does not change the machine's own Docker engine, interfaces, firewall rules
+or files.`,
 	}
 	cmd.AddCommand(newLabUpCommand(), newLabStatusCommand(), newLabSSHCommand(), newLabBreakCommand(), newLabHealCommand(),
 		newLabAddCommand(), newLabAppCommand(), newLabServerCommand(), newLabPanelCommand(), newLabSnapshotCommand(), newLabResetCommand(), newLabDownCommand())

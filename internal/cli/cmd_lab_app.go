@@ -16,10 +16,11 @@ func newLabAppCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "app",
 		Short: "Deploy a sample application with data",
-		Long: `Replaces the lab's services by the stack shop, and waits until its page counts its data:
+		Long: `Replaces the lab's services with the stack shop, and waits until its web page reports its
+data:
 
   shop_db       PostgreSQL with a secret, tied to its node by node.hostname
-  shop_app      the page, with uploads in a volume
+  shop_app      the web page, with uploads in a volume
   shop_traefik  a web server that bind-mounts /etc/traefik
   shop_media    an image from a private registry, and a volume bound to /srv/media
 

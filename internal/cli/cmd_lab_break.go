@@ -15,18 +15,18 @@ func newLabBreakCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "break NODE",
 		Short: "Break a node of a lab",
-		Long: `Breaks a node until lab heal:
+		Long: `Breaks a node until you run lab heal. The kinds of failure are:
 
-  stop       its engine is stopped in an orderly way
-  crash      it loses its power; its disks stay
-  power-cut  the same, and its disk loses all that was not synced. It needs
-             lab up -own-disks
-  cut        its cable is out; with -from only the ways to some nodes are
-  wipe       its swarm directory is gone, as after a new disk
-  full-disk  no byte is free where the swarm's state and requeen's copies are
-  clock      date says another time there, by -by. The engine's own clock is the
-             machine's and stays right: the lie is for who asks the host
-  destroy    it loses its power and all of its disks. After lab heal it is an empty
+  stop       its Docker engine is stopped cleanly
+  crash      it loses power; its disks are kept
+  power-cut  like crash, and its disk loses everything that was not synced;
+             needs lab up -own-disks
+  cut        its network is disconnected; with -from, only from some nodes
+  wipe       its swarm directory is deleted, as after a disk replacement
+  full-disk  the disk with the swarm's state and requeen's copies is full
+  clock      the date command is off by the duration of -by; the Docker engine
+             still uses the machine's correct clock
+  destroy    it loses power and all of its disks; after lab heal it is an empty
              host with the same name and address`,
 		Example: "  requeen lab break m2 -how crash\n  requeen lab break m1 -how cut -from m2,m3\n  requeen lab break m3 -how clock -by -3h",
 		Args:    cobra.ExactArgs(1), ValidArgsFunction: completeLabNode,
@@ -39,9 +39,11 @@ func newLabBreakCommand() *cobra.Command {
 		}),
 	}
 	cmd.Flags().StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")
-	cmd.Flags().StringVar(&how, "how", string(lab.Stop), "`WAY` to break it: stop, crash, power-cut, cut, wipe, full-disk, clock or destroy")
-	cmd.Flags().StringSliceVar(&o.From, "from", nil, "`NODES` that a cut is towards, or operator for this machine; default all")
+	cmd.Flags().StringVar(&how, "how", string(lab.Stop),
+		"`KIND` of failure: stop, crash, power-cut, cut, wipe, full-disk, clock or destroy")
+	cmd.Flags().StringSliceVar(&o.From, "from", nil,
+		"with -how cut: disconnect only from these `NODES`, or operator for this machine (default all)")
 	mayBe(cmd, "how", "stop", "crash", "power-cut", "cut", "wipe", "full-disk", "clock", "destroy")
-	cmd.Flags().DurationVar(&o.By, "by", 2*time.Hour, "`DURATION` by which a clock is ahead, or with a minus behind")
+	cmd.Flags().DurationVar(&o.By, "by", 2*time.Hour, "`DURATION` by which the clock is ahead, or behind if negative")
 	return cmd
 }

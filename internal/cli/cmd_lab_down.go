@@ -14,9 +14,9 @@ func newLabDownCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "down",
 		Short: "Remove a lab",
-		Long: `Ends every process of the lab and removes its network, disks, keys and
-repository, whatever state it is in. The base layers stay, so that the next lab
-starts fast; -purge removes those that no other lab uses.`,
+		Long: `Stops every process of the lab and removes its network, disks, keys and repository, whatever
+state it is in. The base layers are kept, so that the next lab starts fast; -purge removes
+those that no other lab uses.`,
 		Example: "  requeen lab down\n  requeen lab down -name five -purge",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -26,7 +26,7 @@ starts fast; -purge removes those that no other lab uses.`,
 				return err
 			}
 			for _, opts := range left {
-				say("left, the lab did not make it: " + opts)
+				say("not removed, because the lab did not create it: " + opts)
 			}
 			if purge {
 				return lab.Purge(cmd.Context(), say)

@@ -13,16 +13,15 @@ func newLabHealCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "heal NODE",
 		Short: "Undo what lab break did to a node",
-		Long: `Mends the node and waits until its sshd and its engine answer. What a wipe took
-does not come back: the node runs again, and is in no swarm. lab reset brings the
-whole lab back.`,
+		Long: `Repairs the node, and waits until its sshd and its Docker engine respond. Wiped data is not
+restored: the node runs again, but is in no swarm. lab reset restores the whole lab.`,
 		Example: "  requeen lab heal m2",
 		Args:    cobra.ExactArgs(1), ValidArgsFunction: completeLabNode,
 		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, args []string) error {
 			if err := l.Heal(cmd.Context(), args[0]); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "Node %s is whole.\n", args[0])
+			fmt.Fprintf(cmd.OutOrStdout(), "Node %s is repaired.\n", args[0])
 			return nil
 		}),
 	}

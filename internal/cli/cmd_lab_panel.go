@@ -12,9 +12,10 @@ func newLabPanelCommand() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:   "panel",
-		Short: "Deploy a server as Dokploy lays it out",
-		Long: `Replaces the lab's services by a panel, and by containers outside the swarm: HAProxy, a wiki
-with Compose's labels and PostgreSQL in an anonymous volume, and notes on the last node.
+		Short: "Deploy a server with Dokploy's layout",
+		Long: `Replaces the lab's services with a panel, and with containers outside the swarm: HAProxy, a
+wiki with Compose's labels and PostgreSQL in an anonymous volume, and notes on the last
+node.
 
 The proxy serves them on port 80 of m1, at /panel/, /wiki/ and /notes/.`,
 		Example: "  requeen lab up -managers 1 -workers 1\n  requeen lab panel",

@@ -7,8 +7,8 @@ import (
 )
 
 func newLabResetCommand() *cobra.Command {
-	return newSnapshotCommand("reset", "Put a lab back to a snapshot",
-		`Puts everything back to what SNAPSHOT (default `+lab.DefaultSnapshot+`) kept, whatever happened since, and
+	return newSnapshotCommand("reset", "Reset a lab to a snapshot",
+		`Resets everything to SNAPSHOT (default `+lab.DefaultSnapshot+`), whatever has happened since, and
 waits until the swarm has a leader and all of its nodes. Nodes that were added
-since are removed. Most of the time that it takes is the election.`, "back", (*lab.Lab).Reset)
+since are removed. The leader election takes most of the time.`, "reset", (*lab.Lab).Reset)
 }

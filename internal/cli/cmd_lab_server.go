@@ -17,14 +17,16 @@ func newLabServerCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "server",
 		Short: "Deploy an ordinary server with 20 applications",
-		Long: `Replaces the lab's services by the stacks app01 to app20 on m1, and waits until their pages
-count their data. The first five have a database: three PostgreSQL, a MariaDB and a Redis.
-Each stack has volumes, a directory in /srv, and an image of its own on one of two bases.
+		Long: `Replaces the lab's services with the stacks app01 to app20 on m1, and waits until their web
+pages report their data. The first five have a database: three PostgreSQL, a MariaDB and a
+Redis. Each stack has volumes, a directory in /srv, and its own image, built on one of two
+base images.
 
-The pages are on the ports 8101 to 8120. At /cgi-bin/index.cgi?checksums they also
-compute checksums of all their files and rows.
+The pages are on the ports 8101 to 8120. At /cgi-bin/index.cgi?checksums they also compute
+checksums of all their files and rows.
 
-The bases are built once, from Debian's packages. Nothing is installed on this machine.`,
+The base images are built once, from Debian's packages. Nothing is installed on this
+machine.`,
 		Example: "  requeen lab up -managers 1 -workers 0\n  requeen lab server\n  requeen lab server -change 1",
 		Args:    cobra.NoArgs,
 		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
@@ -53,6 +55,7 @@ The bases are built once, from Debian's packages. Nothing is installed on this m
 	opts.IntVar(&server.Sources, "sources", 60, "`NUMBER` of volumes and directories, besides those of the databases")
 	opts.Int64Var(&megabytes, "megabytes", 400, "`SIZE` of the files in all of them, in MB")
 	opts.IntVar(&server.Rows, "rows", 50_000, "`NUMBER` of rows in each new database")
-	opts.IntVar(&night, "change", 0, "deploy nothing, but rewrite 1 % of the files and rows as in `NIGHT` 1, 2, …; give the same sizes")
+	opts.IntVar(&night, "change", 0,
+		"instead of deploying, rewrite 1 % of the files and rows to simulate `DAY` 1, 2, …; give the same sizes as before")
 	return cmd
 }

@@ -11,9 +11,10 @@ import (
 )
 
 func newLabSnapshotCommand() *cobra.Command {
-	return newSnapshotCommand("snapshot", "Keep a lab as it is, for lab reset",
-		`Keeps the nodes with their disks, the repository and the unlock key under SNAPSHOT
-(default `+lab.DefaultSnapshot+`). The engines are stopped for it and started again.`, "kept", (*lab.Lab).Snapshot)
+	return newSnapshotCommand("snapshot", "Save the state of a lab, for lab reset",
+		`Saves the nodes with their disks, the repository and the unlock key under SNAPSHOT
+(default `+lab.DefaultSnapshot+`). The Docker engines are stopped meanwhile, and then restarted.`,
+		"saved", (*lab.Lab).Snapshot)
 }
 
 func newSnapshotCommand(use, short, long, done string, do func(*lab.Lab, context.Context, string) error) *cobra.Command {

@@ -17,8 +17,8 @@ func newLabStatusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the nodes of a lab",
-		Long: `Shows what runs on every node of a lab, what its engine says of the swarm, and
-what it is cut off from.`,
+		Long: `Shows what runs on every node of a lab, the swarm state that its Docker engine reports, and
+which nodes it is disconnected from.`,
 		Example: "  requeen lab status -json",
 		Args:    cobra.NoArgs,
 		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {

@@ -6,8 +6,8 @@ func newNodeCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "node",
 		Short: "Declare nodes that have joined the swarm",
-		Long: `requeen backs up the data of the nodes that the configuration declares. The command
-here declares those that have joined since.`,
+		Long: `requeen backs up the data of the nodes that the configuration declares. Use node add to
+declare nodes that have joined the swarm since.`,
 	}
 	cmd.AddCommand(newNodeAddCommand(a))
 	return cmd

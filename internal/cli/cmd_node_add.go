@@ -22,19 +22,19 @@ func newNodeAddCommand(a *app) *cobra.Command {
 	var address string
 	cmd := &cobra.Command{
 		Use:   "add [NAME]…",
-		Short: "Declare a node that has joined, so that its data are backed up",
+		Short: "Declare a node that has joined, so that its data is backed up",
 		Long: `Declares the nodes of the swarm that have no node block: all that are not down, or those
-with these hostnames or IDs. Each block goes into a new file, node-NAME.rq.hcl. Your
-other files stay as they are.
+with these hostnames or IDs. Each block goes into a new file, node-NAME.rq.hcl. Your other
+files stay as they are.
 
-requeen logs in to each node at its address, as it does to the declared ones. If one
-login fails, nothing is written.
+requeen logs in to each node at its address, as it does to the declared ones. If one login
+fails, nothing is written.
 
-Then it renews the schedules without asking. Their hosts get the configuration as it is
-now, and with authorize = true a login on the new nodes. It changes nothing in the swarm,
+Then it updates the schedules without asking. Their hosts get the current configuration and,
+with authorize = true, a login on the new nodes. The command changes nothing in the swarm,
 and makes no backup.
 
-Exit status: 0, also if there is no such node; 1 after an error.`,
+Exit status: 0, even if there is no node to add; 1 after an error.`,
 		Example:           "  requeen node add\n  requeen node add w3 -ssh ops@203.0.113.7:2222",
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE:              func(cmd *cobra.Command, names []string) error { return a.addNodes(cmd.Context(), names, address) },
@@ -78,7 +78,8 @@ func (a *app) nodeFiles(ctx context.Context, names []string, target schema.Targe
 		return nil, err
 	}
 	if target.Host != "" && len(chosen) > 1 {
-		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-ssh is for one node", Detail: fmt.Sprintf("There are %d to add. Nothing was changed.", len(chosen)),
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-ssh works for only one node",
+			Detail: fmt.Sprintf("There are %d nodes to add. Nothing was changed.", len(chosen)),
 			Remedy: "name one: requeen node add " + chosen[0].Hostname + " -ssh " + target.String()}
 	}
 	cfg := schema.Config{Cluster: declared.Cluster, Nodes: slices.Clone(declared.Nodes)}
@@ -123,8 +124,10 @@ func (a *app) chooseNodes(cfg *schema.Config, undeclared []*state.SwarmNode, nam
 			return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("The swarm has no undeclared node %q", name), Detail: detail + " Nothing was changed.",
 				Remedy: words.DidYouMean(name, hostnames, "let the host join with docker swarm join, then: requeen node add")}
 		case cfg.Node(name).Connection.None:
-			return nil, diag.Diagnostic{Severity: diag.Error, Summary: name + " is declared already, but without a connection", Detail: "requeen changes none of your files.",
-				Remedy: `write connection { ssh = "USER@HOST" } in its block, then: requeen apply`}
+			return nil, diag.Diagnostic{Severity: diag.Error,
+				Summary: name + " is already declared, but without a connection",
+				Detail:  "requeen changes none of your files.",
+				Remedy:  `write connection { ssh = "USER@HOST" } in its block, then: requeen apply`}
 		}
 	}
 	return chosen, nil
@@ -162,7 +165,7 @@ func (a *app) adoptNode(ctx context.Context, cfg *schema.Config, n state.SwarmNo
 		return refuse(p.Code, "At "+where+strings.TrimPrefix(p.Text, where), words.Sentence(p.Remedy))
 	}
 	if initialize.NodeID(h) != n.ID {
-		return refuse("", login.SSH.String()+" is another machine than node "+n.ID, "")
+		return refuse("", login.SSH.String()+" is a different machine from node "+n.ID, "")
 	}
 	made := initialize.Node(name, n, *h, login)
 	return made, made.Diagnostics.Err()

@@ -9,8 +9,8 @@ func newNotifyCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "notify",
 		Short: "Test the notifications of backups",
-		Long: `A notify block in a backup says where messages go when the backup fails. The commands
-here try that out.`,
+		Long: `A notify block in a backup says where messages go when the backup fails. Use notify test to
+check that they arrive.`,
 	}
 	cmd.AddCommand(newNotifyTestCommand(a))
 	return cmd
@@ -22,13 +22,14 @@ func newNotifyTestCommand(a *app) *cobra.Command {
 		Use:   "test [BACKUP]",
 		Short: "Send a test message to each URL of a notify block",
 		Long: `Sends one message to each URL in the notify block of BACKUP, or of all backups. If the
-backup's schedule is installed, its host sends one too, as a scheduled run would and
-with the values that apply has put there. The URLs then need not be set here.
+backup's schedule is installed, its host also sends one, as a scheduled run would, with the
+values that apply has installed. In that case the URLs need not be set on this machine.
 
-It makes no backup, but it requests the heartbeat and reads the answer. The service
-counts that like a good backup, and its period begins anew.
+It makes no backup, but it requests the heartbeat URL and reads the response. The monitoring
+service counts that as a successful backup, and restarts its timer.
 
-It runs itself on the schedule's host; -on, -given, -export and -journal are for that.
+requeen uses -on, -given, -export and -journal when it runs this command on the schedule's
+host.
 
 Exit status: 0 if every service accepted its message; 1 otherwise.`,
 		Example: "  requeen notify test\n  requeen notify test state",

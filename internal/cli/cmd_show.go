@@ -25,13 +25,13 @@ func newShowCommand(a *app) *cobra.Command {
 	var format, howToApply string
 	cmd := &cobra.Command{
 		Use:   "show FILE",
-		Short: "Show a saved plan, also as markdown or an html page",
-		Long: `Prints a plan that requeen plan -out saved, after checking that nobody has changed the
-file. Nothing is contacted, and no configuration is needed.
+		Short: "Show a saved plan, also as Markdown or an HTML page",
+		Long: `Prints a plan that requeen plan -out saved, after checking that nobody has changed the file.
+Nothing is contacted, and no configuration is needed.
 
   human      as requeen plan prints it
   markdown   for a comment on a pull or merge request, at most 60000 bytes
-  html       one page with pictures; it loads nothing and runs no script
+  html       one page with diagrams; it loads nothing and runs no script
   json       the plan file itself`,
 		Example: `  requeen show tonight.plan
   requeen show -format=markdown tonight.plan > comment.md
@@ -97,6 +97,6 @@ func oneOf(flag, value string, known ...string) error {
 			return nil
 		}
 	}
-	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no -%s=%s", flag, value),
+	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not a valid value for -%s", value, flag),
 		Remedy: words.OneOf(value, known)}
 }

@@ -9,16 +9,16 @@ func newUICommand(a *app) *cobra.Command {
 	var opts backup.UIOptions
 	cmd := &cobra.Command{
 		Use:   "ui",
-		Short: "Open a page with the applications, their backups and their files",
-		Long: `Serves a page on this machine, and opens the browser. It shows the applications, the
-nights and the nodes. You can browse, search and download files, and copy the command that
-restores them. Run it where the identity is.
+		Short: "Browse the applications, their backups and their files in a web page",
+		Long: `Serves a web page on this machine, and opens the browser. It shows the applications, the
+backup runs and the nodes. You can browse, search and download files, and copy the command
+that restores them. Run it on a machine that has the identity.
 
 Nothing is changed in the repository or in the swarm. Only the dump of a database server
 starts a temporary container, as requeen backup dump does.
 
-The page is served on loopback only, under a random address. From another machine, use
-an ssh tunnel.
+The page is served on loopback only, under a random URL. From another machine, use an SSH
+tunnel.
 
 Exit status: 0 after Ctrl-C; 1 if the page can't be served.`,
 		Example: `  requeen ui
@@ -29,7 +29,8 @@ Exit status: 0 after Ctrl-C; 1 if the page can't be served.`,
 	a.varFlags(cmd)
 	a.journalFlag(cmd)
 	a.timeoutFlag(cmd)
-	cmd.Flags().StringVar(&opts.Listen, "listen", "127.0.0.1:0", "serve on `ADDRESS`, which has to be on loopback; port 0 is any free one")
+	cmd.Flags().StringVar(&opts.Listen, "listen", "127.0.0.1:0",
+		"serve on `ADDRESS`, which must be a loopback address; port 0 picks a free port")
 	offFlag(cmd, &opts.NoBrowser, "browser", "open the page in the browser")
 	return cmd
 }

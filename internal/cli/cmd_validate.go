@@ -22,13 +22,13 @@ func newValidateCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "validate",
 		Short: "Check the configuration",
-		Long: `Checks the configuration and reports all mistakes at once, each with its file, its line
-and how to fix it. It warns of keys that are not on this machine. No host is contacted.
+		Long: `Checks the configuration and reports all errors at once, each with its file, its line and
+how to fix it. It warns of keys that are not on this machine. No host is contacted.
 
-With -repository, it also checks the repositories: can they be read and written, is the
-disk or share of a file:// repository mounted, and does the storage support the lock.
-In an S3 bucket it tries to destroy a tiny file of its own with this machine's key, and
-reads the expiry rules. The result does not change the exit status.
+With -repository, it also checks the repositories: that they can be read and written, that
+the disk or share of a file:// repository is mounted, and that the storage supports locking.
+In an S3 bucket it also tests whether this machine's key can permanently delete a small test
+file, and reads the expiry rules. The result of that test does not change the exit status.
 
 Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 		Example: "  requeen validate\n  requeen validate -repository\n  requeen -chdir=clusters/prod validate -json",
@@ -61,7 +61,7 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 			}
 			terminal.ScreenOf(a.Err).Diagnostics(ds)
 			managers := len(planning.Managers(cfg))
-			a.Sayf("The configuration is valid: cluster %s with %s and %s, %s, in %s.\n", cfg.Cluster.Name,
+			a.Sayf("The configuration is valid: cluster %q with %s and %s, %s, in %s.\n", cfg.Cluster.Name,
 				words.Count(managers, "manager", "managers"), words.Count(len(cfg.Nodes)-managers, "worker", "workers"), words.Count(len(cfg.Backups), "backup", "backups"), words.Count(len(cfg.Files), "file", "files"))
 			return a.sayRepositories(found)
 		},
@@ -87,7 +87,8 @@ func (a *app) sayRepositories(found []backup.RepositoryCheck) error {
 			a.Sayf("%s", safetyFromHere(r.Name, *r.Safety))
 		}
 		if r.Safety != nil && !r.Safety.CheckedAt.IsZero() {
-			a.Sayf("Not tried: changing the bucket's settings, and other keys on the server. For the schedule's own key: requeen status -all")
+			a.Sayf("requeen did not test changes to the bucket's settings, or other keys on the server. " +
+				"For the result with the schedule's key: requeen status -all")
 		}
 		terminal.ScreenOf(a.Err).Diagnostics(ds)
 	}

@@ -130,6 +130,6 @@ the next plan updates the copy.`,
 			}{1, version, b.commit, date, b.changed, b.platform, b.compiler})
 		},
 	}
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print it as JSON")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
 }

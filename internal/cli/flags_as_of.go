@@ -11,6 +11,8 @@ func (a *app) asOfFlags(root *cobra.Command) {
 	for _, name := range []string{"plan", "apply", "status", "ui", "backup list", "backup show", "backup verify", "backup drill", "backup get",
 		"backup diff", "backup copy", "backup find", "backup rows", "backup files", "backup dump"} {
 		cmd, _, _ := root.Find(strings.Fields(name))
-		cmd.Flags().StringVar(&a.AsOf, "as-of", "", "read an S3 bucket as it was at `TIME`, or a NAS from its snapshot at this path; NAME=TIME for one repository")
+		cmd.Flags().StringVar(&a.AsOf, "as-of", "",
+			"read an S3 bucket as it was at `TIME`, or a NAS from its snapshot at this path; "+
+				"use NAME=TIME for a single repository")
 	}
 }

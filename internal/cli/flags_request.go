@@ -14,14 +14,24 @@ import (
 // requestFlags is for the commands that plan; when says in front of each flag when it holds.
 func requestFlags(cmd *cobra.Command, w *planning.Request, when string) {
 	cmd.Flags().BoolVar(&w.Backup, "backup", false, when+"make all backups now, even if they are not due")
-	cmd.Flags().BoolVar(&w.Create, "create", false, when+"make the declared swarm from empty hosts, if the cluster has no backups")
+	cmd.Flags().BoolVar(&w.Create, "create", false,
+		when+"create the declared swarm from empty hosts, if the cluster has no backups")
 	cmd.Flags().StringVar(&w.Restore, "restore", "", when+"restore the backup `ID`, or latest, or the newest before a time such as yesterday or 3d; recovery.allow must permit restore")
-	cmd.Flags().BoolVar(&w.CutOver, "cut-over", false, when+"stop the applications, and start them on the nodes that replace or take them")
+	cmd.Flags().BoolVar(&w.CutOver, "cut-over", false,
+		when+"stop the applications, and start them on the nodes that they move to (replaces, takes)")
 	cmd.Flags().StringVar(&w.Onto, "onto", "", "with -restore: restore on the manager `NODE` (default recovery.restore_onto, or the backup's own manager)")
-	cmd.Flags().StringSliceVar(&w.Only, "only", nil, "with -restore: restore only these `PARTS`: application.NAME rolls back its specs, images and data; swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, container.NAME (NAME@NODE where several nodes have one); volume.OLD=NEW and directory./OLD=/NEW restore into another place; or into a running swarm: secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME, missing (* is a wildcard)")
+	cmd.Flags().StringSliceVar(&w.Only, "only", nil,
+		"with -restore: restore only these `PARTS`: application.NAME (rolls back its specs, images and data), "+
+			"swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME or container.NAME. "+
+			"Use NAME@NODE if several nodes have the name, and volume.OLD=NEW or directory./OLD=/NEW to "+
+			"restore to another location. To restore objects into a running swarm: secret.NAME, "+
+			"config.NAME, network.NAME, service.NAME, stack.NAME or missing. * is a wildcard")
 	cmd.Flags().StringSliceVar(&w.Exclude, "exclude", nil, when+"don't restore these `PARTS` (names as in -only)")
-	cmd.Flags().BoolVar(&w.SkipBackup, "skip-backup", false, "with -only=application.NAME: make no backup first, so that no command undoes the rollback")
-	cmd.Flags().StringArrayVar(&w.Files, "files", nil, "with -restore and one volume or directory in -only: put only this file or folder back, and stop nothing; `PATH` begins at the top of that source; may be repeated")
+	cmd.Flags().BoolVar(&w.SkipBackup, "skip-backup", false,
+		"with -only=application.NAME: skip the backup before the rollback, which then can't be undone")
+	cmd.Flags().StringArrayVar(&w.Files, "files", nil,
+		"with -restore and one volume or directory in -only: restore only this file or folder, "+
+			"without stopping anything; `PATH` is relative to that volume or directory; may be repeated")
 	cmd.Flags().StringArrayVar(&w.Targets, "target", nil, when+"plan only for `TARGET`: a node's name or backup.NAME; may be repeated")
 	mayBe(cmd, "restore", cobra.CompletionWithDesc("latest", "the newest verified backup"))
 	kinds := map[string]valueKind{"only": partValues, "exclude": partValues, "target": targetValues, "onto": managerValues}

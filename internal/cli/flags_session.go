@@ -38,7 +38,8 @@ func (a *app) lockFlag(cmd *cobra.Command) {
 
 // lockTimeoutFlag is for the commands that take the cluster's lock or a repository's.
 func (a *app) lockTimeoutFlag(cmd *cobra.Command) {
-	durationVar(cmd.Flags(), &a.LockTimeout, "lock-timeout", 0, "if another run holds the lock, wait for it, at most this long (default 0: fail at once)")
+	durationVar(cmd.Flags(), &a.LockTimeout, "lock-timeout", 0,
+		"if another run holds the lock, wait at most this long for it (default 0: fail immediately)")
 }
 
 // stateFlag is for the commands that plan; when says in front of it when it holds.

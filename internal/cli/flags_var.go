@@ -32,7 +32,7 @@ func (f *inputFlag) Set(text string) error {
 	}
 	name, value, ok := strings.Cut(text, "=")
 	if !ok || name == "" {
-		return fmt.Errorf("want NAME=VALUE, not %q", text)
+		return fmt.Errorf("expected NAME=VALUE, not %q", text)
 	}
 	*f.inputs = append(*f.inputs, schema.Input{Name: name, Value: value})
 	return nil

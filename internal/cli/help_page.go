@@ -53,8 +53,8 @@ var statuses = []statusRow{
 	{diag.ExitError, "`status`: no problems found, but something could not be checked", []string{"requeen status"}},
 	{diag.ExitChanges, "`plan -detailed-exitcode`: there are steps; with `-refresh-only`: something differs or is due", []string{"requeen plan"}},
 	{diag.ExitChanges, "`status`: there are problems", []string{"requeen status"}},
-	{diag.ExitFormat, "`fmt -check`: a file has another form", []string{"requeen fmt"}},
-	{diag.ExitInterrupted, "interrupted; a stopped manager comes back by itself", nil},
+	{diag.ExitFormat, "`fmt -check`: a file needs formatting", []string{"requeen fmt"}},
+	{diag.ExitInterrupted, "interrupted; a stopped manager restarts automatically", nil},
 }
 
 // variableRow is an environment variable that requeen reads.
@@ -65,16 +65,18 @@ type variableRow struct{ Name, Meaning string }
 var variables = []variableRow{
 	{"RQ_VAR_name", "a value for `variable \"name\"`"},
 	{"RQ_SSH_CONFIG", "a file for `ssh -F`"},
-	{"RQ_LOG", "a file that gets a line for every command on a host and every call to an engine or a repository; `1` or `-` for the standard error"},
-	{"RQ_INPUT", "`0` or `false` for `-input=false`, also where a command has no such flag: it fails instead of asking"},
-	{"RQ_COUNT_ROWS", "off: this run's backups count no rows"},
-	{"RQ_HELPER", "requeen programs for the hosts, or their directories, listed as in PATH"},
+	{"RQ_LOG", "a file that gets a line for every command on a host and every call to an engine or a repository; " +
+		"`1` or `-` for standard error"},
+	{"RQ_INPUT", "`0` or `false` for `-input=false`, even for commands without that flag: they fail instead of asking"},
+	{"RQ_COUNT_ROWS", "`off` disables the counting of database rows in this run's backups"},
+	{"RQ_HELPER", "the requeen binaries for the hosts, or their directories, separated by colons"},
 	{"RQ_RESTIC", "the restic program for incremental backups, if it is not the one in `PATH`; hosts that have none get a copy of it"},
-	{"RQ_CONTAINER", "set by the container image: a repository or a new key that is on no mount is refused"},
-	{"AWS_name, AZURE_name, GOOGLE_name", "credentials of a repository in an object storage, as its service's own tools read them"},
+	{"RQ_CONTAINER", "set by the container image: a repository or a new key that is not on a mounted volume is refused"},
+	{"AWS_name, AZURE_name, GOOGLE_name",
+		"credentials for a repository in object storage, as the provider's own tools read them"},
 	{"XDG_STATE_HOME", "where journals are kept (`-journal DIR` overrides)"},
 	{"DISPLAY, WAYLAND_DISPLAY", "on Linux, `requeen ui` opens the browser only if one is set"},
-	{"NO_COLOR", "no colours"},
+	{"NO_COLOR", "disables colours"},
 }
 
 // more is the annotation of a command with what only its man page and docs/reference/commands.md have.

@@ -40,7 +40,7 @@ func (a *app) initPipelineOnly(ctx context.Context, cmd *cobra.Command, f initFl
 		}
 	})
 	if len(unused) > 0 {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "There is a configuration already",
+		return diag.Diagnostic{Severity: diag.Error, Summary: "A configuration already exists",
 			Detail: "init -ci does not change it. Nothing was written.", Remedy: "remove " + words.List(unused)}
 	}
 	setup, err := f.preparePipeline(ctx)

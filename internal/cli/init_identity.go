@@ -22,7 +22,7 @@ func (f *initFlags) findRecipients() (newKey string, err error) {
 			Detail: "A repository has one identity file. Nothing was done.", Remedy: "remove one of them"}
 	}
 	if _, err := os.Lstat(f.newIdentity); err == nil {
-		return "", diag.Diagnostic{Severity: diag.Error, Summary: "The file of -new-identity exists",
+		return "", diag.Diagnostic{Severity: diag.Error, Summary: "The file given by -new-identity already exists",
 			Detail: fmt.Sprintf("%s may be the key to your backups, so requeen does not overwrite it. Nothing was done.", f.newIdentity),
 			Remedy: "to use that key: -identity " + f.newIdentity}
 	}

@@ -21,10 +21,13 @@ import (
 type nightFlags struct{ schedule, scheduleOn, notify, heartbeat string }
 
 func (f *nightFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.schedule, "schedule", "", "make a backup by itself at `TIME`, such as 03:10 or \"Sun 03:10\", or every so often, such as hourly or 6h")
-	cmd.Flags().StringVar(&f.scheduleOn, "schedule-on", "", "`NODE` that runs the schedule (default: the manager of -from)")
+	cmd.Flags().StringVar(&f.schedule, "schedule", "",
+		"make backups automatically at `TIME`, such as 03:10 or \"Sun 03:10\", or at an interval, such as hourly or 6h")
+	cmd.Flags().StringVar(&f.scheduleOn, "schedule-on", "",
+		"`NODE` that runs the schedule (default: the manager given by -from)")
 	cmd.Flags().StringVar(&f.notify, "notify", "", "report failures to the URL in the environment variable `NAME`")
-	cmd.Flags().StringVar(&f.heartbeat, "heartbeat", "", "after each good backup, request the URL in the environment variable `NAME`")
+	cmd.Flags().StringVar(&f.heartbeat, "heartbeat", "",
+		"after each successful backup, request the URL in the environment variable `NAME`")
 }
 
 // plannedSchedule returns the schedule that the flags ask for, or nil.
@@ -50,7 +53,8 @@ func (f nightFlags) plannedSchedule(repository string) (*schema.Schedule, error)
 		return s, nil
 	}
 	return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-schedule is not a time",
-		Detail: fmt.Sprintf("%q is no time of day, and no duration of a minute or more. Nothing was done.", f.schedule),
+		Detail: fmt.Sprintf("%q is neither a time of day nor a duration of at least a minute. Nothing was done.",
+			f.schedule),
 		Remedy: `use -schedule hourly, -schedule 03:10, -schedule "Sun 03:10" or -schedule 6h`}
 }
 
@@ -85,7 +89,8 @@ func (f nightFlags) checkVariables() error {
 func (f nightFlags) complete(in *initialize.Input, schedule *schema.Schedule) error {
 	if in.ForRecovery && f != (nightFlags{}) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "The swarm needs a recovery before it can have a schedule or notifications",
-			Detail: "No swarm answers on the manager of -from. Nothing was written.", Remedy: "run requeen init without -schedule, -notify and -heartbeat"}
+			Detail: "No swarm answers on the manager given by -from. Nothing was written.",
+			Remedy: "run requeen init without -schedule, -notify and -heartbeat"}
 	}
 	in.Schedule, in.HasNotifyURL, in.HasHeartbeat = schedule, f.notify != "", f.heartbeat != ""
 	return nil
@@ -94,13 +99,15 @@ func (f nightFlags) complete(in *initialize.Input, schedule *schema.Schedule) er
 // retentionSummary says which backups the new configuration keeps.
 func retentionSummary(k *schema.Keep) string {
 	if k == nil {
-		return "The repository may have backups already, or be a disk that is not mounted, so there is no keep block. Until you add one, no backup is deleted."
+		return "The repository may have backups already, or be a disk that is not mounted, " +
+			"so the configuration has no keep block. Until you add one, no backup is deleted."
 	}
 	hourly := ""
 	if k.Hourly > 0 {
 		hourly = fmt.Sprintf("%d hourly, ", k.Hourly)
 	}
-	return fmt.Sprintf("The last %d backups stay, and %s%d daily, %d weekly and %d monthly ones (keep).", k.Last, hourly, k.Daily, k.Weekly, k.Monthly)
+	return fmt.Sprintf("The keep block retains the last %d backups, and %s%d daily, %d weekly and %d monthly ones.",
+		k.Last, hourly, k.Daily, k.Weekly, k.Monthly)
 }
 
 // repositoryNote says what the schedule's host needs for a repository that is no bucket.
@@ -111,7 +118,8 @@ func repositoryNote(cfg *schema.Config) string {
 	on := cfg.Backups[0].Schedule.On
 	switch scheme, path, _ := strings.Cut(cfg.Repositories[0].URL, "://"); {
 	case scheme == "sftp":
-		return fmt.Sprintf("%s needs its own login to the SFTP server. requeen apply adds a key for it to your .ssh/authorized_keys there.", on)
+		return fmt.Sprintf("%s needs its own login to the SFTP server. requeen apply adds a key for that node to "+
+			"your .ssh/authorized_keys on the server.", on)
 	case scheme == "file" && !cfg.Node(on).Connection.Local:
 		return fmt.Sprintf("%s needs the same share mounted at %s, or its schedule can't store anything.", on, path)
 	}

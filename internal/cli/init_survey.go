@@ -108,38 +108,42 @@ func noSwarm(from string, h *state.Host, why *state.Problem) error {
 	case h.Problem != nil:
 		d.Code, d.Detail, d.Remedy = h.Problem.Code, h.Problem.Text, h.Problem.Remedy
 	case cluster.LacksDocker(h):
-		d.Detail, d.Remedy = "Docker is not installed there.", "Install Docker there. "+replacementAdvice
+		d.Detail, d.Remedy = "Docker is not installed on that host.", "Install Docker on that host. "+replacementAdvice
 	case h.SwarmDir.Role == schema.RoleWorker || h.Engine.Active() && !h.Engine.ControlAvailable:
-		d.Detail = "It is a worker, and only managers know the swarm."
+		d.Detail = "That host is a worker, and only managers know the swarm."
 		if managers := managerAddresses(h); len(managers) > 0 {
 			d.Remedy = "use one of its managers in -from: " + strings.Join(managers, ", ")
 		}
 	case h.SwarmDir.Problem != nil:
 		d.Code, d.Detail, d.Remedy = h.SwarmDir.Problem.Code, h.SwarmDir.Problem.Text, h.SwarmDir.Problem.Remedy
 	case h.Engine.Problem != nil:
-		d.Code, d.Detail = h.Engine.Problem.Code, strings.TrimSuffix(h.Engine.Problem.Text, ".")+". Its disk has no state of a manager"
+		d.Code, d.Detail = h.Engine.Problem.Code, strings.TrimSuffix(h.Engine.Problem.Text,
+			".")+". The host's disk has no manager state"
 	case h.Engine.Swarmless():
-		d.Detail = "Docker there is not in a swarm, and its disk has no state of a manager. A swarm of this one host is all that requeen needs: containers and Compose projects run on as they are."
+		d.Detail = "That host is not in a swarm, and its disk has no manager state. " +
+			"requeen only needs a single-node swarm: containers and Compose projects keep running unchanged."
 		d.Remedy = swarmInitAdvice(h)
 	case why != nil:
 		d.Code, d.Detail, d.Remedy = why.Code, why.Text, why.Remedy
 	default:
-		d.Detail = "Its disk has no state of a manager."
+		d.Detail = "The host's disk has no manager state."
 	}
 	d.Detail = strings.TrimSuffix(d.Detail, ".") + ". Nothing was written."
 	return d
 }
 
-const replacementAdvice = "If this host was in a swarm, or replaces a lost one, make no new swarm. Use another manager in -from, or a backup (see requeen explain recovery)"
+const replacementAdvice = "If this host was in a swarm, or replaces a lost one, do not create a new swarm. " +
+	"Use another manager in -from, or a backup (see requeen explain recovery)"
 
 // swarmInitAdvice says how a host with plain containers becomes a swarm.
 func swarmInitAdvice(h *state.Host) string {
-	liveRestore := "Leave live-restore off: Docker allows no swarm with it."
+	liveRestore := "Leave live-restore off: Docker does not support it in a swarm."
 	if h.HasLiveRestore() {
-		liveRestore = `Docker allows no swarm with live-restore, so set "live-restore": false in /etc/docker/daemon.json, and run systemctl reload docker.`
+		liveRestore = `Docker does not support live-restore in a swarm, ` +
+			`so set "live-restore": false in /etc/docker/daemon.json, and run systemctl reload docker.`
 	}
 	return replacementAdvice + ". Otherwise block the ports that a swarm opens in your firewall: 2377/tcp, 7946/tcp, 7946/udp and 4789/udp. " +
-		liveRestore + " Then type this there, and run requeen init again:\n$ docker swarm init"
+		liveRestore + " Then type this on the host, and run requeen init again:\n$ docker swarm init"
 }
 
 // managerAddresses are those of the managers that a node knew last.

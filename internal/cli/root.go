@@ -150,7 +150,8 @@ If the swarm is lost: requeen explain recovery`,
 		SilenceUsage:  true,
 		Version:       version,
 	}
-	root.PersistentFlags().StringVar(&a.Chdir, "chdir", "", "work in `DIR`: use its configuration, and read file names from there")
+	root.PersistentFlags().StringVar(&a.Chdir, "chdir", "",
+		"switch to `DIR` first: use its configuration, and resolve relative paths from it")
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		if err := errors.Join(checkEmpty(cmd, args), checkPaths(cmd), checkEnvironment()); err != nil {
 			return err
@@ -163,7 +164,7 @@ If the swarm is lost: requeen explain recovery`,
 		}
 		return a.logs()
 	}
-	root.PersistentFlags().Var(noColorFlag{}, "no-color", "no colours (the same as NO_COLOR=1)")
+	root.PersistentFlags().Var(noColorFlag{}, "no-color", "disable colours (the same as NO_COLOR=1)")
 	root.PersistentFlags().Lookup("no-color").NoOptDefVal = "true"
 	root.Flags().BoolP("version", "v", false, "print the version")
 	root.CompletionOptions.DisableDefaultCmd = true
@@ -204,7 +205,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	}
 	return diag.Diagnostic{
 		Severity: diag.Error,
-		Summary:  "Wrong command line",
+		Summary:  "Invalid command line",
 		Detail:   singleDash(err.Error()),
 		Remedy:   remedy,
 	}
@@ -240,7 +241,7 @@ func (a *app) logs() error {
 			Detail: err.Error() + ".", Remedy: "name a file that can be written, or set RQ_LOG=- to see the log on the terminal"}
 	}
 	runlog.To(f, func(err error) {
-		fmt.Fprintf(a.Err, "The log of RQ_LOG ends here: %v. The command itself goes on.\n", err)
+		fmt.Fprintf(a.Err, "The log file of RQ_LOG can no longer be written: %v. The command continues.\n", err)
 	})
 	return nil
 }

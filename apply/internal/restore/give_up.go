@@ -196,7 +196,7 @@ func (r *Runner) partsAffectedBy(s plan.Step) Failures {
 	return Failures{{Parts: DependentsOf(r.Plan, &st, nil).Affected(PartIDs(s)...)}}
 }
 
-// isGenericRemedy reports whether a remedy only says to try again. The journals of earlier releases use the second phrase.
+// isGenericRemedy reports whether a remedy only says to try again.
 func isGenericRemedy(remedy string) bool {
-	return strings.HasPrefix(remedy, "Once this is fixed") || strings.HasPrefix(remedy, "Fix what the message names")
+	return strings.HasPrefix(remedy, "Once this is fixed")
 }

@@ -147,7 +147,7 @@ func (a abandonable) print(out io.Writer, hasWaitingServices, hasUncheckedHosts 
 	switch {
 	case len(a.runs)+len(a.recoveries)+len(a.obstacles) > 0 || hasWaitingServices:
 	case hasUncheckedHosts:
-		fmt.Fprintln(out, "Where requeen could look, no run was interrupted. "+
+		fmt.Fprintln(out, "requeen found no interrupted run on the hosts that it could check. "+
 			"Try again once every host can be checked: requeen abandon")
 	default:
 		fmt.Fprintln(out, "requeen found no interrupted run, so there is nothing to give up.")
@@ -155,8 +155,8 @@ func (a abandonable) print(out io.Writer, hasWaitingServices, hasUncheckedHosts 
 	for _, run := range a.runs {
 		fmt.Fprintf(out, "The run that started at %s: %s\n", words.Time(run.BeganAt), run.Plan.Summary)
 		if run.oldSwarmRuns {
-			fmt.Fprintln(out, "  The swarm that it should replace is running, and stays. "+
-				"The next plan starts the managers again that the run has stopped.")
+			fmt.Fprintln(out, "  The swarm that this run was to replace is running, and is kept. "+
+				"The next plan restarts the managers that the run has stopped.")
 		}
 	}
 	for _, l := range a.recoveries {
@@ -230,7 +230,7 @@ func (c *Commands) giveUpOnHosts(
 	current := cluster.LeftRecoveries(ws.Config(), st)
 	for _, l := range recoveries {
 		if !slices.ContainsFunc(current, func(o cluster.LeftRecovery) bool { return o.ID == l.ID && o.Ends() }) {
-			return progress, &apply.NotGivenUpError{Reason: "The recovery " + l.ID + " has changed in the meantime"}
+			return progress, &apply.NotGivenUpError{Reason: "Recovery " + l.ID + " has changed in the meantime"}
 		}
 		left := apply.LeftOnHosts{Cluster: ws.Config().Cluster.Name, Recovery: l.ID, Hosts: st.Hosts, Token: token}
 		run := c.runner.Executor.GiveUpOnHosts(ctx, progress.Prior(), left)

@@ -73,11 +73,12 @@ func (c *Commands) openFile(opts ApplyOptions, file string) (job execution.Job, 
 	c.ws.Arguments = nil // -as-of can't be added to a plan file, so it must not be suggested
 	if c.ws.AsOf != "" && c.ws.AsOf != job.Plan.AsOf {
 		return job, workspace.AsOfError("The plan was not made with this -as-of",
-			"leave the flag out, since a plan file has its own. Or plan again with it")
+			"remove -as-of, since a plan file has its own value. Or plan again with this -as-of")
 	}
 	if job.Plan.Move != nil && job.Plan.Move.Stage != "" {
-		return job, diag.Diagnostic{Severity: diag.Error, Summary: "This plan is a part of a move, and does not run by itself",
-			Remedy: "requeen apply -cut-over"}
+		return job, diag.Diagnostic{Severity: diag.Error,
+			Summary: "This plan is part of a move, and can't be run separately",
+			Remedy:  "requeen apply -cut-over"}
 	}
 	return job, job.CheckApproval()
 }
@@ -176,7 +177,8 @@ func (c *Commands) printFileWithoutSteps(job execution.Job) {
 		Text: "the plan has no steps, so there was nothing to do"}
 	if len(p.Unmet) > 0 {
 		end = apply.Event{Type: apply.RunFailed, At: now, Digest: job.Digest,
-			Error: "something is due, but the plan has no step for it", Remedy: "Fix that, then run requeen plan again."}
+			Error:  "something is due, but the plan has no step for it",
+			Remedy: "Follow the remedies in the notes above, then run requeen plan again."}
 	}
 	sink.Event(end)
 }

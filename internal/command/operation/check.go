@@ -100,7 +100,7 @@ func (c *Commands) appliedChange(progress execution.Progress, runErr error) func
 // printAccepted confirms the approvals that the check has recorded. splitData is appended to the line on the data.
 func (c *Commands) printAccepted(codes, dataIDs []string, splitData string) {
 	if len(dataIDs) > 0 {
-		c.ws.Sayf("Accepted (%s): the home of %s is where %s services run.%s\n",
+		c.ws.Sayf("Accepted (%s): the home of %s is now where %s services run.%s\n",
 			diag.DataLeftBehind, words.List(dataIDs), words.Plural(len(dataIDs), "its", "their"), splitData)
 	}
 	for _, code := range codes {

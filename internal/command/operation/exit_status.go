@@ -98,7 +98,7 @@ func openGoalsError(p *plan.Plan) error {
 	for _, goals := range words.Alike(p.OpenGoals(), cause) {
 		u := goals[0]
 		if u.HCL != "" {
-			u.Remedy = "To see the node blocks that take the data along: requeen plan"
+			u.Remedy = "To see the node blocks that also move the data: requeen plan"
 		}
 		if waitedForSwarm := p.Recovery != nil && u.Code == diag.NotHealthy; waitedForSwarm {
 			u.Reason, u.Remedy = describePending(u)+" That has waited for the recovery.", "To continue: requeen apply"
@@ -125,7 +125,7 @@ func describePending(u plan.Unmet) string {
 func failingWorkloadsError(failing []health.Finding) error {
 	d := diag.Diagnostic{Severity: diag.Error, Code: document.TroubleOf(health.Worst(failing)[0]).Code,
 		Summary: fmt.Sprintf("%s %s not as planned", healthcheck.Subjects(failing), words.Plural(len(failing), "is", "are")),
-		Remedy:  "follow the lines above, and then: requeen apply"}
+		Remedy:  "follow the advice above, and then: requeen apply"}
 	if !slices.ContainsFunc(failing, func(f health.Finding) bool { return f.Blame() != health.Data }) {
 		d.Summary = summary.DescribeMisplaced(failing)
 	}

@@ -42,19 +42,19 @@ func (c *Commands) ForceUnlock(ctx context.Context, number uint64) error {
 	}
 	for _, repo := range open.All() {
 		removed, err := forceUnlockRepository(ctx, repo, number)
-		report(removed, "repository "+repo.Name(), err)
+		report(removed, fmt.Sprintf("repository %q", repo.Name()), err)
 	}
 	switch {
 	case hasRemoved:
 		for _, err := range failures {
-			ws.Noticef("Could not be checked: %v\n", err)
+			ws.Noticef("Another location of the lock could not be checked: %v\n", err)
 		}
 		return nil
 	case len(failures) > 0:
 		return diag.Diagnostic{Severity: diag.Error,
-			Summary: fmt.Sprintf("requeen found no lock %d, but could not check every place", number),
+			Summary: fmt.Sprintf("requeen found no lock %d, but could not check all of its locations", number),
 			Detail:  strings.Join(lists.Map(failures, describeUnlockFailure), " "),
-			Remedy:  "fix that, then try again. To see what is wrong: requeen status"}
+			Remedy:  "try again once the swarm and the repositories can be reached. To see what is wrong: requeen status"}
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("Nobody holds lock %d", number),
 		Remedy: "the lock may already be released. Try again: requeen plan"}

@@ -62,7 +62,7 @@ func checkOutFile(ws *workspace.Workspace, out string) error {
 	case out == "":
 		return nil
 	case strings.HasSuffix(out, ".rq.hcl"), schema.MayHoldSecrets(out):
-		why = "is the name of a file of the configuration"
+		why = "has the name of a configuration file"
 	case holdsKey(out):
 		why = "holds a private key"
 	case slices.ContainsFunc(needed, func(file string) bool { return isSameFile(file, out) }):
@@ -71,7 +71,7 @@ func checkOutFile(ws *workspace.Workspace, out string) error {
 		return nil
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("requeen does not write to %q", out),
-		Detail: "It " + why + ". Nothing was done.", Remedy: "give -out another name"}
+		Detail: "It " + why + ". Nothing was done.", Remedy: "use another file name in -out"}
 }
 
 // maxKeyFileSize is larger than any file of keys.

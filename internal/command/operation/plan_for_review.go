@@ -44,7 +44,7 @@ func (c *Commands) PlanForReview(ctx context.Context, opts ApplyOptions, file st
 	acceptances := progress.Approvals.Acceptances(progress.Known, c.observedOutcome(progress))
 	for _, a := range acceptances {
 		p.Hazards = append(p.Hazards, plan.Hazard{Code: a.Code, Text: "The request accepts that " + a.Clause + ".",
-			Remedy: "If that is not on purpose, see the other remedies: requeen status"})
+			Remedy: "If that is not intended, see the other remedies: requeen status"})
 	}
 	if err := pinRestoredBackups(ctx, c.ws, p, progress.Known.MostComplete()); err != nil {
 		return nil, err

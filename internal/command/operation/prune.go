@@ -59,7 +59,8 @@ func (c *Commands) planPrune(ctx context.Context, isDryRun bool) (job execution.
 	}
 	hasRules := slices.ContainsFunc(ws.Config().Backups, func(b schema.Backup) bool { return b.Keep != nil })
 	if hasRules && len(p.Steps) == 0 && !ws.JSON {
-		ws.Noticef("Whatever keep says, a backup stays for an hour after a newer one was made: a saved plan may restore it.")
+		ws.Noticef("Regardless of the keep rules, a backup is kept for an hour after a newer one was made, " +
+			"because a saved plan may restore it.")
 	}
 	return job, progress, nil
 }

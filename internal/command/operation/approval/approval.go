@@ -95,7 +95,7 @@ func Lapsed(run workspace.InterruptedRun, missing error) diag.Diagnostic {
 		"The next steps need your approval (%s). Nothing was changed.",
 		words.Time(run.BeganAt), run.Plan.Summary, strings.Join(needed, ", "))
 	if mismatch, is := errors.AsType[*apply.NotApprovedError](missing); is && mismatch.Digest != "" {
-		detail += " Its plan has the digest " + mismatch.Digest + ", but you gave another one."
+		detail += " The plan of that run has the digest " + mismatch.Digest + ", but you gave another one."
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.ApprovalLapsed, Summary: row.Title, Detail: detail,
 		Remedy: "To give it up: requeen abandon. To continue, run requeen apply on a terminal: it shows the plan and asks. " +

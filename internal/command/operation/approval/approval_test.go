@@ -77,7 +77,7 @@ func TestAnUnknownApprovalIsRefused(t *testing.T) {
 		Repositories: []schema.Repository{{Name: "nas", URL: "file://" + dir, Plaintext: true}}})
 	for approval, says := range map[string]string{
 		"RQ135": "", "RQ191": "", "step:7": "",
-		"RQ999": "There is no code", "RQ135:volume.db": "There is no code", "RQ191:volume.db": "No backup holds",
+		"RQ999": "There is no code", "RQ135:volume.db": "There is no code", "RQ191:volume.db": "which is in no backup",
 	} {
 		var d diag.Diagnostic
 		if _, err := Validate(t.Context(), s, observation.NewObserver(s), []string{approval}); errors.As(err, &d) != (says != "") || !strings.Contains(d.Summary, says) {

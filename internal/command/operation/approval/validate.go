@@ -75,7 +75,7 @@ func (v validator) checkWorkload(ctx context.Context, id string) error {
 		return nil
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched,
-		Summary: fmt.Sprintf("requeen owes nothing to %q", id), Detail: "-approve names it. Nothing was changed.",
+		Summary: fmt.Sprintf("-approve names %q, which has no pending check", id), Detail: "Nothing was changed.",
 		Remedy: words.DidYouMean(id, ids, "copy the command from the problem: requeen status")}
 }
 
@@ -95,7 +95,7 @@ func (v validator) checkData(ctx context.Context, id string) error {
 		return nil
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched,
-		Summary: fmt.Sprintf("No service has the data %q", id), Detail: "-approve names them. Nothing was changed.",
+		Summary: fmt.Sprintf("-approve names the data %q, which no service uses", id), Detail: "Nothing was changed.",
 		Remedy: words.DidYouMean(id, lists.Set(ids), "copy the command from the problem: requeen status")}
 }
 
@@ -110,8 +110,8 @@ func (v validator) checkSource(ctx context.Context, source string) error {
 		ids = append(ids, stored...)
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.NameUnmatched,
-		Summary: fmt.Sprintf("No backup holds %q", source), Detail: "-approve names it. Nothing was changed.",
-		Remedy: words.DidYouMean(source, lists.Set(ids), "copy the command from the alarm: requeen status")}
+		Summary: fmt.Sprintf("-approve names %q, which is in no backup", source), Detail: "Nothing was changed.",
+		Remedy: words.DidYouMean(source, lists.Set(ids), "copy the command from the problem: requeen status")}
 }
 
 // storedSources returns the IDs of the sources in a repository's backups.

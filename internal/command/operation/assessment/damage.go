@@ -59,7 +59,7 @@ func (l *DamageLog) Findings() []repository.Finding {
 
 // DamageSummary returns a line that names the node and the repository of a finding.
 func DamageSummary(f repository.Finding) string {
-	return fmt.Sprintf("Stored data of %s are damaged in repository %q", f.Node, f.Repository)
+	return fmt.Sprintf("Stored data of %s is damaged in repository %q", f.Node, f.Repository)
 }
 
 // DamageDetail returns the cause of a finding and what it has destroyed, without the last full stop.
@@ -76,10 +76,10 @@ func DamageDetail(f repository.Finding) string {
 		cost = "No loss was found so far"
 	}
 	if f.Unrecorded != nil {
-		cost += ". The repository did not take the marks"
+		cost += ". The damage could not be recorded in the repository"
 	}
 	if f.IsPartial {
-		cost += ". Only a part of the data was read. To check all of a backup: requeen backup verify ID -read-all"
+		cost += ". Only part of the data was read. To check a whole backup: requeen backup verify ID -read-all"
 	}
 	return words.Sentence(words.Capital(f.Cause)) + " " + cost
 }

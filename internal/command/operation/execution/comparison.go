@@ -164,8 +164,8 @@ func (c *comparison) compareContainer(container document.ComparedContainer, held
 			c.restoreCommand(container.Source))
 	}
 	if len(updateFlags) > 0 {
-		c.addTask("Container "+held.Name+" has another restart policy or other limits than in the backup",
-			"Unless you want those, on "+container.Node, "docker update "+strings.Join(updateFlags, " ")+" "+held.Name)
+		c.addTask("Container "+held.Name+" differs from the backup in its restart policy or limits",
+			"To restore these settings, on "+container.Node, "docker update "+strings.Join(updateFlags, " ")+" "+held.Name)
 	}
 }
 
@@ -204,7 +204,7 @@ func (c *comparison) compareMount(ctx context.Context, m document.KeptMount, pat
 	}
 	switch isVacant := pathKind == state.PathMissing || pathKind == state.PathEmpty; {
 	case pathKind == "":
-		return fmt.Errorf("%s did not answer for %s", m.Node, m.Path)
+		return fmt.Errorf("%s did not report the state of %s", m.Node, m.Path)
 	case isVacant && m.Inner != "":
 		choice := archive.NewChoice([]string{m.Inner})
 		err := planning.CountFiles(ctx, c.ws, workspace.BackupRef{Repository: c.Repository, ID: c.Backup}, m.Source, choice)
@@ -219,7 +219,7 @@ func (c *comparison) compareMount(ctx context.Context, m document.KeptMount, pat
 	case m.Volume != "":
 		created, err := c.world.Contents.VolumeCreated(ctx, m.Node, m.Volume)
 		if created.After(m.ReadAt) {
-			addTask(m.Source+" was created again after the backup, so it has other data", m.Source)
+			addTask(m.Source+" was recreated after the backup, so its data differs", m.Source)
 		}
 		return err
 	}

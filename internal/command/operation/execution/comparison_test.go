@@ -52,7 +52,7 @@ func TestComparedContainer(t *testing.T) {
 		"HostConfig": {"RestartPolicy": {"Name": "always"}, "Memory": 64000000, "NanoCpus": 1500000000, "Binds": ["/srv/a:/a"], "PortBindings": {"80/tcp": [{"HostPort": "80"}]}},
 		"NetworkSettings": {"Networks": {"back": {"Aliases": ["db", "aaaaaaaaaaaa"]}}}}`
 	const differs = "Container wiki differs from the backup in %s. requeen apply -restore=B -only=container.wiki@m1"
-	const updated = "Container wiki has another restart policy or other limits than in the backup. docker update %s wiki"
+	const updated = "Container wiki differs from the backup in its restart policy or limits. docker update %s wiki"
 	spec := func(text string) state.Spec { return engine.Definition{Container: []byte(text)}.Spec("wiki") }
 	for _, c := range []struct{ was, is, want string }{
 		{"aaaaaaaaaaaa", "bbbbbbbbbbbb", ""},

@@ -62,9 +62,9 @@ func (a *activeRun) findExcludedAsides(ctx context.Context, world *effects.World
 			continue
 		}
 		tasks = append(tasks, plan.Hazard{Code: diag.DataReplaced, Node: aside.Node,
-			Text: fmt.Sprintf("The restore has set aside files that your backups now leave out, such as %q. "+
-				"No undo brings them back.", file),
-			Remedy: fmt.Sprintf("On %s, move those that you need from %s to %s.", aside.Node, aside.Path, aside.Place),
+			Text: fmt.Sprintf("The restore has set aside files that your backups now exclude, such as %q. "+
+				"Undoing the restore does not bring them back.", file),
+			Remedy: fmt.Sprintf("On %s, move the files that you need from %s to %s.", aside.Node, aside.Path, aside.Place),
 		}.AsTask(document.TaskRequired))
 	}
 	return tasks

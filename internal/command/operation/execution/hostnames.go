@@ -37,19 +37,20 @@ func HostnameTask(kept engine.KeptHostname) plan.Hazard {
 	switch {
 	case kept.Fixed != "":
 		return plan.Hazard{Code: diag.NotAsItWas,
-			Text: fmt.Sprintf("%s has the hostname %s, and does not find its data, which lie under %s.",
+			Text: fmt.Sprintf("%s has the hostname %s, and can't find its data, which is stored under the hostname %s.",
 				kept.Name, kept.Fixed, kept.Hostname),
-			Remedy: fmt.Sprintf("Write hostname: '%s' into its stack or Compose file, or its panel, and deploy it.",
+			Remedy: fmt.Sprintf("Set hostname: '%s' in its stack file, Compose file or panel, and redeploy it.",
 				kept.Hostname),
 		}.AsTask(document.TaskMissing)
 	case kept.Hostname == "":
 		return plan.Hazard{Code: diag.NotAsItWas,
-			Text:   "The tasks of " + kept.Name + " don't find their data, which lie under their former hostnames.",
-			Remedy: "Deploy one service for each folder NAME@HOSTNAME in those data, with that hostname.",
+			Text:   "The tasks of " + kept.Name + " can't find their data, which is stored under their former hostnames.",
+			Remedy: "Deploy one service for each folder NAME@HOSTNAME in that data, with that hostname.",
 		}.AsTask(document.TaskMissing)
 	}
 	return plan.Hazard{Code: diag.ServiceAdapted,
-		Text:   kept.Name + " has its former hostname, under which its data lie. Its next deployment would start empty.",
-		Remedy: fmt.Sprintf("Write hostname: '%s' into its stack or Compose file, or its panel.", kept.Hostname),
+		Text: kept.Name + " was given its former hostname, because its data is stored under that name. " +
+			"Its next deployment would start without the data.",
+		Remedy: fmt.Sprintf("Set hostname: '%s' in its stack file, Compose file or panel.", kept.Hostname),
 	}.AsTask(document.TaskRequired)
 }

@@ -55,7 +55,7 @@ func (e *Executor) RecordReverted(ctx context.Context, run Run) Run {
 	isUnforeseen := func(part state.RevertedPart) bool { return part.OutdatedAt.After(p.PlannedAt) }
 	if len(p.FollowingBackups()) == 0 && slices.ContainsFunc(parts, isUnforeseen) {
 		run.Tasks = append(run.Tasks,
-			BackupTask("There is a newer backup than the plan has seen, so a recovery would undo this restore."))
+			BackupTask("Another backup was made after this plan, so a recovery would undo this restore."))
 	}
 	return run
 }

@@ -116,8 +116,8 @@ func (k *check) run(ctx context.Context) ([]health.Finding, error) {
 	if err == nil && last.observed.Swarm == nil {
 		cause := cmp.Or(cluster.ProblemText(last.observed.SwarmProblem), "no manager answers for the swarm")
 		err = diag.Diagnostic{Severity: diag.Error, Code: diag.NotHealthy,
-			Summary: "It is not known whether the applications run", Detail: words.Sentence(words.Capital(cause)),
-			Remedy: "To see how the swarm stands: requeen status"}
+			Summary: "It is not known whether the applications are running", Detail: words.Sentence(words.Capital(cause)),
+			Remedy: "To check the swarm: requeen status"}
 	}
 	if err != nil {
 		k.recordUnchecked(ctx)
@@ -194,7 +194,7 @@ func (k *check) restartAbandoned(ctx context.Context, j judgement) (found bool) 
 			continue
 		}
 		found = true
-		k.ws.Noticef("The swarm has given up %s, so its tasks are replaced.\n", f.Name)
+		k.ws.Noticef("The swarm no longer tries to start %s, so requeen replaces its tasks.\n", f.Name)
 		if err := k.ws.NewWorld(k.ws.Effects()).Shapes.ForceTasks(ctx, j.observed, f.Name); err != nil {
 			k.ws.Warn("The tasks of "+f.Name+" can't be replaced", err)
 		}

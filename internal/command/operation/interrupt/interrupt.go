@@ -141,28 +141,28 @@ func forcedExitMessage(p *plan.Plan) string {
 	restoresSingleFiles := func(s plan.Step) bool { return s.Kind == plan.RestoreFiles && len(s.DataRestore.Routes) == 0 }
 	switch {
 	case p.Move.IsCutOver():
-		return "\nStopped at once. The applications may be down. To continue: requeen apply -cut-over. " +
-			"To return to the old side: requeen abandon"
+		return "\nStopped immediately. The applications may be down. To continue: requeen apply -cut-over. " +
+			"To return to the old nodes: requeen abandon"
 	case p.Recovery != nil && p.Recovery.Rung != plan.RungStart:
-		return "\nStopped at once. Until this recovery is complete, Docker may not start on its hosts, " +
-			"even after a reboot. To see where: requeen status. To continue: requeen apply"
+		return "\nStopped immediately. Until this recovery is complete, Docker may not start on its hosts, " +
+			"even after a reboot. To see which hosts: requeen status. To continue: requeen apply"
 	case slices.ContainsFunc(p.Steps, restoresSingleFiles):
-		return "\nStopped at once. Some of the files may be back. To continue: requeen apply"
+		return "\nStopped immediately. Some of the files may already be restored. To continue: requeen apply"
 	case p.Rollback != nil || allSteps(plan.Step.RestoresData):
-		return "\nStopped at once. Services that wait for their data stay down. To continue: requeen apply"
+		return "\nStopped immediately. Services that wait for their data stay down. To continue: requeen apply"
 	case slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce }):
-		return "\nStopped at once. Some services may be scaled to 0 and stay down. " +
+		return "\nStopped immediately. Some services may be scaled to 0 and stay down. " +
 			"A stopped manager is restarted by its own host. To continue: requeen apply. " +
 			"To give the run up and start the services again: requeen abandon"
 	case allSteps(plan.Step.BringsObjects):
-		return "\nStopped at once. Finished steps stay. To continue: requeen apply"
+		return "\nStopped immediately. Finished steps are not undone. To continue: requeen apply"
 	case allSteps(plan.Step.OnRepository):
-		return "\nStopped at once. Deleted backups are gone, and an unfinished copy does not count. " +
+		return "\nStopped immediately. Deleted backups are gone, and an unfinished copy does not count. " +
 			"To continue: requeen apply"
 	case allSteps(plan.Step.Schedules):
-		return "\nStopped at once. To continue: requeen apply"
+		return "\nStopped immediately. To continue: requeen apply"
 	case allSteps(plan.Step.Shapes):
-		return "\nStopped at once. The swarm still finishes the current step. To continue: requeen apply"
+		return "\nStopped immediately. The swarm still finishes the current step. To continue: requeen apply"
 	}
-	return "\nStopped at once. A stopped manager is restarted by its own host. To continue: requeen apply"
+	return "\nStopped immediately. A stopped manager is restarted by its own host. To continue: requeen apply"
 }

@@ -107,7 +107,7 @@ func ExplainHeld(err error, consequence, howToWait string) error {
 	}
 	summary := "Another run is active on this cluster"
 	if held.Repository != "" {
-		summary = "Another run holds the lock of repository " + held.Repository
+		summary = fmt.Sprintf("Another run holds the lock of repository %q", held.Repository)
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.LockHeld, Summary: summary,
 		Detail: held.Error() + ". " + consequence + ".",

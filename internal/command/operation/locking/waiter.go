@@ -87,7 +87,7 @@ func (w *Waiter) HasOutdatedPlan(err error) bool {
 		return false
 	}
 	w.hasWaited = false
-	fmt.Fprintln(w.ws.Err, "The other run has changed what this plan rests on. Planning again.")
+	fmt.Fprintln(w.ws.Err, "The other run has changed the state that this plan is based on. Planning again.")
 	return true
 }
 

@@ -90,9 +90,10 @@ func (c *Census) readRepository(name string) census.History {
 	}
 	if _, isReported := c.unreadable.LoadOrStore(name, true); !isReported {
 		c.ws.Screen(c.ws.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning,
-			Summary: "It is not known whether repository " + name + " has lost backups",
-			Detail:  fmt.Sprintf("This machine's list of its backups, %s, can't be read: %s.", c.file(name), err),
-			Remedy:  "Check that no backup is missing: requeen backup list"}})
+			Summary: fmt.Sprintf("It is not known whether repository %q has lost backups", name),
+			Detail: fmt.Sprintf("This machine's list of that repository's backups, %s, can't be read: %s.",
+				c.file(name), err),
+			Remedy: "Check that no backup is missing: requeen backup list"}})
 	}
 	return nil
 }
@@ -163,7 +164,7 @@ func (c *Census) Save(ctx context.Context, known Knowledge, options SaveOptions)
 			known = known.WithoutInventory()
 		}
 		if err := errors.Join(err, c.write(name, pending.history)); err != nil {
-			c.ws.Warn("The list of the backups in repository "+name+" could not be recorded", err)
+			c.ws.Warn(fmt.Sprintf("The list of the backups in repository %q could not be recorded", name), err)
 		}
 	}
 	c.unsaved = nil
@@ -188,7 +189,7 @@ func (c *Census) MarkNewLosses(ctx context.Context) {
 	defer c.mu.Unlock()
 	for name, pending := range c.unsaved {
 		if err := c.markNewLoss(ctx, pending); err != nil {
-			c.ws.Warn("New backups in repository "+name+" may build on overwritten files", err)
+			c.ws.Warn(fmt.Sprintf("New backups in repository %q may build on overwritten files", name), err)
 		}
 	}
 }

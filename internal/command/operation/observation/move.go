@@ -27,8 +27,9 @@ func (o *Observer) FollowMove(ctx context.Context, st *state.State) bool {
 		return false
 	}
 	ws.UseConfigAfterMove()
-	ws.Noticef("The applications have moved to %s. The block of %s is ignored while replaces names it, "+
-		"and so is takes. Remove that block.\n", words.Some(swarm.Move.Targets()), words.Some(swarm.Move.Origins()))
+	ws.Noticef("The applications have moved to %s. The node block of %s is ignored while replaces names it, "+
+		"and so is the takes attribute. Remove that node block.\n", words.Some(swarm.Move.Targets()),
+		words.Some(swarm.Move.Origins()))
 	return true
 }
 

@@ -87,7 +87,7 @@ func IsNewHost(h state.Host) bool { return h.Looked == state.Present && h.Fresh(
 // reportSlowHost prints, once for each host, that the command is waiting for it.
 func (o *Observer) reportSlowHost(node string, timeout time.Duration) {
 	if _, isReported := o.slowHosts.LoadOrStore(node, true); !isReported {
-		o.ws.Noticef("%s answers slowly. requeen waits up to %s without progress (connection { timeout }).\n",
+		o.ws.Noticef("%s is slow to respond. requeen waits up to %s without progress (connection { timeout }).\n",
 			node, schema.FormatDuration(timeout))
 	}
 }
@@ -115,12 +115,13 @@ func ReportUncheckedHosts(ws *workspace.Workspace, st *state.State, nodes []stri
 		}
 		if h.Looked == state.Present {
 			if h.VolumeHoldersLooked != state.Present {
-				ws.Noticef("%s: Docker does not list its containers, so requeen can't tell if one protects volumes there.\n",
+				ws.Noticef("%s: Docker did not list the containers, so it is not known whether any of them "+
+					"protects volumes.\n",
 					h.Name)
 			}
 			continue
 		}
-		text := "nobody has looked"
+		text := "the host was not contacted"
 		if h.Problem != nil {
 			text = h.Problem.Text
 		}

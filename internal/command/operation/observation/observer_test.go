@@ -58,7 +58,7 @@ func TestWhoIsWaitedForIsTold(t *testing.T) {
 	}
 	once := said.String()
 	observer.reportSlowHost("m1", 7*time.Minute)
-	if text := said.String(); text != once || !strings.Contains(text, "m1 answers slowly") || !strings.Contains(text, "waits up to 7m without progress") {
+	if text := said.String(); text != once || !strings.Contains(text, "m1 is slow to respond") || !strings.Contains(text, "waits up to 7m without progress") {
 		t.Errorf("it says %q", text)
 	}
 }

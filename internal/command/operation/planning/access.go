@@ -99,7 +99,8 @@ func (b *builder) findMissingShares(ctx context.Context, block *schema.Backup) (
 		out, err := h.Output(ctx, ssh.Command{Script: `[ -d "$1" ] || echo missing`, Args: []string{u.Path}, Root: true})
 		if err == nil && out != "" {
 			missing = append(missing, plan.LoginLack{Backup: block.Name, Repository: name, Node: block.Schedule.On,
-				Reason: "it has no directory " + u.Path, Remedy: "Mount the same share there, writable for root."})
+				Reason: "the host has no directory " + u.Path,
+				Remedy: "Mount the same share on that host, writable for root."})
 		}
 	}
 	return missing
@@ -133,13 +134,13 @@ func (b *builder) tryLogin(
 		return lack
 	case lack.IsDirect:
 		lack.Reason = "root's login fails: " + asRoot.Failure
-		lack.Remedy = "Give root there an ssh key that the server accepts, and connect once by hand. " +
+		lack.Remedy = "Give root on that host an SSH key that the server accepts, and connect once by hand. " +
 			"Or remove direct = true from the backup block."
 		return lack
 	case !block.Schedule.Authorize:
 		lack.Reason = "root's login fails: " + asRoot.Failure
 		lack.Remedy = "Add authorize = true to the schedule block. " +
-			"Or give root there an ssh key that the server accepts, and connect once by hand."
+			"Or give root on that host an SSH key that the server accepts, and connect once by hand."
 		return lack
 	}
 	login, err := server.Login(ctx)
@@ -147,9 +148,9 @@ func (b *builder) tryLogin(
 		_, err = server.HasKey(ctx, "")
 	}
 	if err != nil {
-		lack.Reason = "requeen can't add a key on its server, because " + err.Error()
-		lack.Remedy = "Let your login write to its .ssh/authorized_keys there. " +
-			"Otherwise the run ends with the key to add by hand."
+		lack.Reason = "requeen can't add a key on the repository's server, because " + err.Error()
+		lack.Remedy = "Make .ssh/authorized_keys on the server writable for your user. " +
+			"Otherwise the run prints the key, and you must add it by hand."
 		return lack
 	}
 	if asRoot.Answered {

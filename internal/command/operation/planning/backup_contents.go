@@ -83,7 +83,8 @@ func (b *builder) compareWithBackup(ctx context.Context, p *plan.Plan, st *state
 	backup := ref.In(st)
 	if !b.canDecrypt(ref, backup) {
 		parts.Problem = &state.Problem{
-			Text:   "this machine has no key (identity) for its repository, or not the unlock key of that time",
+			Text: "this machine does not have the repository's key (identity), " +
+				"or the unlock key from the time of the backup",
 			Remedy: "Set identity in the repository block, and cluster.unlock_key if the swarm was auto-locked."}
 		st.Parts = append(st.Parts, parts)
 		return true
@@ -148,8 +149,8 @@ func (b *builder) addDependencies(ctx context.Context, st *state.State, backup *
 	}
 	if err := errors.Join(heldErr, liveErr); err != nil && ctx.Err() == nil {
 		b.ws.Screen(b.ws.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning,
-			Summary: "The plan may not name all that the applications depend on", Detail: words.Sentence(err.Error()),
-			Remedy: "check yourself whether a database has to go back with them"}})
+			Summary: "The plan may not list all dependencies of the applications", Detail: words.Sentence(err.Error()),
+			Remedy: "check whether a database must be rolled back together with them"}})
 	}
 }
 

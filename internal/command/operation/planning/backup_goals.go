@@ -24,7 +24,7 @@ func CheckBackupPlanned(p *plan.Plan, block string, isRequested bool) error {
 		}
 		hasLeader := p.Condition.Name == plan.Healthy || p.Condition.Name == plan.Degraded
 		if u.Code == diag.NotHealthy && !hasLeader && p.Condition.Reason != "" { // the condition names the hosts
-			u.Reason = p.Condition.Reason + " A new backup needs a leader that answers."
+			u.Reason = p.Condition.Reason + " A new backup needs a reachable leader."
 		}
 		u.Goal = "" // the command and its notification name the backup
 		err := cluster.UnmetError(u)
@@ -36,7 +36,7 @@ func CheckBackupPlanned(p *plan.Plan, block string, isRequested bool) error {
 	if !isRequested || MakesBackup(p, block) {
 		return nil
 	}
-	return diag.Diagnostic{Severity: diag.Error, Summary: "The backup " + block + " was not made",
+	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("Backup %q was not made", block),
 		Detail: p.Condition.Reason + " " + p.Summary + ".", Remedy: "to see what to do: requeen plan"}
 }
 
@@ -47,7 +47,7 @@ func CheckOnlyBacksUp(p *plan.Plan) error {
 		if p.Recovery != nil || !s.MayRunUnreviewed() {
 			return diag.Diagnostic{Severity: diag.Error,
 				Summary: fmt.Sprintf("A schedule must not run the step %s %s", s.Kind, s.Where()),
-				Detail:  "It needs a review. Nothing was changed.", Remedy: "review it: requeen plan"}
+				Detail:  "This step needs a review. Nothing was changed.", Remedy: "review it: requeen plan"}
 		}
 	}
 	return nil

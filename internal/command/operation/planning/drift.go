@@ -31,18 +31,19 @@ func (p *Planner) FindDrift(st *state.State, now time.Time) (*plan.Drift, error)
 	value := func(parts []string) string { return cmp.Or(strings.Join(parts, ", "), "none") }
 	for _, change := range planned.Protection {
 		if !change.OldUnknown {
-			add(fmt.Sprintf("backup %q has its declared %s", change.Backup, change.Setting), "",
-				fmt.Sprintf("Applied: %s. Declared: %s.", value(change.Old), value(change.New)))
+			add(fmt.Sprintf("the %s of backup %q is as declared", change.Setting, change.Backup), "",
+				fmt.Sprintf("The %s setting of backup %q differs from the configuration. Applied: %s. Declared: %s.",
+					change.Setting, change.Backup, value(change.Old), value(change.New)))
 		}
 	}
 	for _, step := range planned.Steps {
 		if step.Kind == plan.TakeSchedule {
-			add(fmt.Sprintf("backup %q has its declared schedule", step.Schedule.Backup), step.Node, step.Reason)
+			add(fmt.Sprintf("the schedule of backup %q is as declared", step.Schedule.Backup), step.Node, step.Reason)
 		}
 	}
 	for _, b := range cfg.Backups {
 		if problem := scheduleProblem(st, b); problem != "" {
-			add(fmt.Sprintf("backup %q has its declared schedule", b.Name), b.Schedule.On, problem)
+			add(fmt.Sprintf("the schedule of backup %q is as declared", b.Name), b.Schedule.On, problem)
 		}
 	}
 	return drift, nil
@@ -59,9 +60,9 @@ func scheduleProblem(st *state.State, b schema.Backup) string {
 	}
 	switch installed := h.Schedule(st.Cluster, b.Name); {
 	case installed == nil:
-		return "It is not installed on " + h.Name + "."
+		return fmt.Sprintf("The schedule of backup %q is not installed on %s.", b.Name, h.Name)
 	case !installed.Sound():
-		return "Its files on " + h.Name + " were changed, or its timer is not active."
+		return fmt.Sprintf("The schedule of backup %q on %s has changed files, or an inactive timer.", b.Name, h.Name)
 	}
 	return ""
 }

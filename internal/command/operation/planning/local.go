@@ -78,7 +78,7 @@ func IdentityProblem(r schema.Repository) string {
 func signKeyProblem(cfg *schema.Config, r schema.Repository) string {
 	err := repository.CanSign(catalog.RepositoryOptions(cfg, r, ""))
 	if err != nil && r.SignKey.Set() && !r.SignKey.Known() {
-		return "the value of its sign_key is not known here"
+		return "the value of its sign_key is not available on this machine"
 	}
 	return describeRepositoryError(err)
 }

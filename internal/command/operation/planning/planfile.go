@@ -91,7 +91,7 @@ func CheckSameConfig(cfg *schema.Config, p *plan.Plan) error {
 	row, _ := diag.Lookup(diag.ConfigurationDiffer)
 	detail := fmt.Sprintf("The plan was made with another configuration (%.12s…, now %.12s…).", p.ConfigSHA256, cfg.SHA256)
 	if p.Cluster != cfg.Cluster.Name {
-		detail = fmt.Sprintf("The plan is for the cluster %q, but this configuration is for %q.", p.Cluster, cfg.Cluster.Name)
+		detail = fmt.Sprintf("The plan is for cluster %q, but this configuration is for %q.", p.Cluster, cfg.Cluster.Name)
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.ConfigurationDiffer, Summary: row.Title,
 		Detail: detail + " Nothing was changed.", Remedy: row.Remedy}

@@ -150,8 +150,8 @@ func (b *builder) plan(ctx context.Context) (*plan.Plan, error) {
 		return p, err
 	}
 	if !b.basis.HasFinishedRun {
-		return nil, workspace.AsOfError("The swarm runs, and nothing is to be restored",
-			"to restore all the same, add -restore=latest. For new backups and the schedule, leave out -as-of")
+		return nil, workspace.AsOfError("The swarm is running, and there is nothing to restore",
+			"to restore anyway, add -restore=latest. For new backups and the schedule, leave out -as-of")
 	}
 	b.ws.ReadAsOf("") // -as-of was meant for the finished run
 	return b.plan(ctx)
@@ -212,7 +212,7 @@ func (b *builder) planRecorded(recorded *state.State) (*plan.Plan, error) {
 					Summary: fmt.Sprintf("The plan needs the label %q of %s, which the observation hides", key, step.Node),
 					Detail: "The label looks like a password or a key, so its value is not in the file. " +
 						"The node would lose it. Nothing was planned.",
-					Remedy: "plan where the hosts can be reached: requeen plan"}
+					Remedy: "plan on a machine that can reach the hosts: requeen plan"}
 			}
 		}
 	}

@@ -139,11 +139,11 @@ func trafficNote(cfg *schema.Config, st *state.State, p *plan.Plan, direct map[s
 	}
 	less := ""
 	if fromBucket > 0 {
-		less = ", or " + words.Size(total-fromBucket) + " if the hosts reach the bucket"
+		less = ", or " + words.Size(total-fromBucket) + " if the hosts can reach the bucket"
 	}
-	return fmt.Sprintf("up to %s pass through this machine, in and out again%s. "+
-		"On a slow line, run requeen on the new host instead: "+
-		"there, type requeen backup get with -host %s=local,%s and then requeen apply.",
+	return fmt.Sprintf("up to %s will be downloaded to this machine and uploaded again%s. "+
+		"On a slow connection, run requeen on the new host instead: "+
+		"on that host, type requeen backup get with -host %s=local,%s and then requeen apply.",
 		words.Size(total), less, n.Name, n.Address)
 }
 

@@ -117,7 +117,7 @@ func nameRemovedServices(p *plan.Plan) {
 	}
 	label := " Removed: "
 	if p.Request.IsBackupUnopened {
-		label = " Removed unless they are in the backup, which was not opened: "
+		label = " Removed unless they are in the backup, which was not decrypted: "
 	}
 	hazard.Text += label + words.List(p.RemovedServices) + "."
 }

@@ -112,12 +112,14 @@ func (r Request) Check(noLock bool) error {
 	switch {
 	case r.Create && (r.CutOver || isRestore || hasTargets || noLock):
 		return flagError("-create can't be used with -restore, -cut-over, -target or -lock=false",
-			"It makes the whole swarm from empty hosts, with its first backup.", "remove those flags, or remove -create")
+			"-create builds the whole swarm from empty hosts, and makes its first backup.",
+			"remove those flags, or remove -create")
 	case r.CutOver && (withoutCutOver.IsSet() || noLock):
 		return flagError("-cut-over can't be used with -backup, -restore, -only, -exclude, -target or -lock=false",
-			"A cut-over moves all that is declared to move, through a backup of its own.", "remove those flags")
+			"A cut-over moves everything that the configuration declares to move, and makes its own backup.",
+			"remove those flags")
 	case r.Onto != "" && !isRestore:
-		return flagError("-onto needs -restore", "It names the manager for a restore, but there is no -restore.",
+		return flagError("-onto needs -restore", "-onto names the manager for a restore, but there is no -restore.",
 			"add -restore=latest, or name the manager in recovery { restore_onto }")
 	case r.Backup && isRestore:
 		return flagError("-backup and -restore can't be used together",
@@ -129,7 +131,7 @@ func (r Request) Check(noLock bool) error {
 			Detail: row.Meaning, Remedy: "remove one of them"}
 	case r.Backup && hasTargets && !r.targetsBackup():
 		return flagError("-backup needs a backup in -target",
-			"With -target, requeen makes only the backups that it names, and it names none.",
+			"With -target, requeen makes only the targeted backups, and no backup is targeted.",
 			"add -target=backup.NAME, or remove -target")
 	case r.Backup && noLock:
 		row, _ := diag.Lookup(diag.LockNeeded)

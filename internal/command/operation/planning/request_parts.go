@@ -66,7 +66,8 @@ func (r Request) checkPartCombination() error {
 	switch {
 	case r.Restore == "" && (len(r.Only) > 0 || !restoresSwarm):
 		return flagError("-only and -exclude=swarm need -restore",
-			"They choose parts for a restore, but there is no -restore.", "add -restore=latest, or the ID of a backup")
+			"These flags choose parts for a restore, but there is no -restore.",
+			"add -restore=latest, or the ID of a backup")
 	case r.SkipBackup && !slices.ContainsFunc(r.Only, isApplication):
 		return flagError("-skip-backup needs -only=application.NAME",
 			"Only the rollback of an application makes a backup first.", "remove -skip-backup")
@@ -103,18 +104,18 @@ func (r Request) checkRenames() error {
 		case place == "", hasNode && node == "", strings.ContainsAny(old+into, "=*?["):
 			why = "It needs one name on each side of the equals sign, without wildcards."
 		case isVolume && strings.HasPrefix(place, state.DataVolume+"."):
-			why = "The kind stands only before the first name."
+			why = "Only the old name takes the prefix \"volume.\"."
 			remedy = "use -only=" + old + "=" + strings.TrimPrefix(into, state.DataVolume+".")
 		case isVolume && !volumeName.MatchString(place):
 			why = fmt.Sprintf("%q is not the name of a volume.", place)
 		case !isVolume && !path.IsAbs(place):
 			why = fmt.Sprintf("%q is not an absolute path.", place)
 		case subject != state.SourceName(path.Clean(place), ""):
-			why = "The new path is not written as backups write paths."
+			why = "The new path is not in the normalized form that backups use."
 			remedy = "use -only=" + old + "=" + state.SourceName(path.Clean(place), node)
 		case len(r.Files) > 0 || lists.Count(r.Only, isVolumeOrDirectory) < len(r.Only):
-			why = "It goes only with other volumes and directories, and not with -files."
-			remedy = "restore the rest by a command of its own"
+			why = "OLD=NEW can be combined only with other volumes and directories, and not with -files."
+			remedy = "restore the rest with a separate command"
 		default:
 			continue
 		}
@@ -148,7 +149,7 @@ func (r Request) checkFiles() error {
 		return nil
 	}
 	refuse := func(summary, remedy string) error { return flagError(summary, "requeen contacted nothing.", remedy) }
-	const find = "for the whole command, search for the file: requeen backup find NAME"
+	const find = "to get the complete command, search for the file: requeen backup find NAME"
 	hasOneSource := len(r.Only) == 1 && isVolumeOrDirectory(r.Only[0])
 	if r.Restore == "" || !hasOneSource || len(r.Exclude) > 0 {
 		return refuse("-files needs -restore, one volume or directory in -only, and no -exclude", find)
@@ -158,9 +159,10 @@ func (r Request) checkFiles() error {
 		case p == ".":
 			return refuse("-files needs the path of a file or a folder", "to restore all of "+r.Only[0]+", leave out -files")
 		case p == ".." || strings.HasPrefix(p, "../"):
-			return refuse(fmt.Sprintf("%q lies outside of %s", p, r.Only[0]), find)
+			return refuse(fmt.Sprintf("%q is outside %s", p, r.Only[0]), find)
 		case !utf8.ValidString(p):
-			return refuse(fmt.Sprintf("%q is not UTF-8, which a plan needs", p), "name the folder that holds it")
+			return refuse(fmt.Sprintf("%q is not valid UTF-8, so a plan can't store it", p),
+				"name the folder that holds it")
 		}
 	}
 	return nil

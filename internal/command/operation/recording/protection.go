@@ -109,6 +109,7 @@ func formerProtection(b *schema.Backup, last *state.AppliedProtection) *state.Pr
 }
 
 func (r Recorder) reportUnrecorded(where string, err error) {
-	r.Workspace.Noticef("The protection was not recorded on %s, so the next plan may show its changes again: %s\n",
+	r.Workspace.Noticef("The applied backup settings were not recorded on %s, "+
+		"so the next plan may show the same changes again: %s\n",
 		where, diag.Hide(err.Error()))
 }

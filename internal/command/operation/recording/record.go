@@ -89,7 +89,7 @@ func (r Recorder) RecordHomes(ctx context.Context, c *cluster.Cluster) error {
 	var isReplaced bool
 	err := r.Persist(ctx, c.Observed, func(record *statemgr.Record) { isReplaced = ReplaceHomes(record, c) })
 	if err == nil && !isReplaced {
-		return errors.New("another run has changed the state record meanwhile")
+		return errors.New("another run has changed the state record in the meantime")
 	}
 	return err
 }

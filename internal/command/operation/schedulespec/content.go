@@ -4,7 +4,6 @@ package schedulespec
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -30,7 +29,7 @@ func Content(ws *workspace.Workspace, seen *state.State, backup string) (reach.S
 	cfg := ws.Config()
 	b := cfg.Backup(backup)
 	if b == nil || b.Schedule == nil {
-		return reach.Schedule{}, fmt.Errorf("the configuration has no schedule of a backup %q", backup)
+		return reach.Schedule{}, fmt.Errorf("the configuration has no schedule for backup %q", backup)
 	}
 	if list := cfg.Outside.VarFiles; len(list) > 0 {
 		return reach.Schedule{}, diag.Diagnostic{Severity: diag.Error,
@@ -130,7 +129,7 @@ func addValues(cfg *schema.Config, inputs []schema.Input, b *schema.Backup, out 
 		value, isSet := os.LookupEnv(name)
 		if !isSet {
 			return diag.Diagnostic{Severity: diag.Error,
-				Summary: name + " is not set, but the schedule of backup " + b.Name + " needs it (environment)",
+				Summary: fmt.Sprintf("%s is not set, but the schedule of backup %q lists it in environment", name, b.Name),
 				Detail:  "Scheduled runs would not have it.",
 				Remedy:  "set it where requeen apply runs, or remove it from environment"}
 		}
@@ -182,7 +181,7 @@ func signKey(r *schema.Repository) ([]byte, error) {
 	case r.SignKey.Known():
 		return []byte(r.SignKey.Reveal()), nil
 	case r.SignKeyFile == "":
-		return nil, errors.New("the sign_key of repository " + r.Name + " is not known here")
+		return nil, fmt.Errorf("the sign_key of repository %q is not available on this machine", r.Name)
 	}
 	return os.ReadFile(r.SignKeyFile)
 }

@@ -30,7 +30,7 @@ func (s Summary) resultLine() (string, layout.Tone) {
 		text = "Apply complete: no steps were needed."
 	}
 	if len(document.Tasks(s.Tasks, document.TaskRequired)) > 0 {
-		text, tone = text+" The tasks above are left to you.", layout.Warning
+		text, tone = text+" You still need to do the tasks above.", layout.Warning
 	}
 	if names := lists.AppendNew(lists.Map(s.Unrelated, health.Finding.Subject), s.Result.AtRisk...); len(names) > 0 {
 		text += " " + words.Few(names, 2) + words.Plural(len(names), " needs", " need") + " attention."

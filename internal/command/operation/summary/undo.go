@@ -21,7 +21,7 @@ func (s Summary) printUndo(ws *workspace.Workspace) {
 	}
 	flags := lists.Map(undoFlags(s.rollback, b), words.Argument)
 	command := view.Typed(ws.Chdir, "apply -restore="+b.ID+" "+strings.Join(flags, " "))
-	limit := "holds the state of " + words.Time(b.FirstRead()) + ". Later writes are only in the data that were moved aside"
+	limit := "holds the state of " + words.Time(b.FirstRead()) + ". Later writes are only in the data that was set aside"
 	if ws.JSON {
 		writeNote(ws, apply.Event{Backup: b.ID, Text: "this backup undoes the rollback. It " + limit, Remedy: command})
 		return

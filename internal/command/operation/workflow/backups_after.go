@@ -78,7 +78,7 @@ func (r *Runner) makeBackupGroup(
 		return progress, err
 	}
 	if len(p.Steps) > 0 {
-		r.announce(job, "The applications are back. Their backup follows.")
+		r.announce(job, "The applications are restored. Backing them up now.")
 		if progress, err = r.Execute(ctx, progress, job); err != nil {
 			return progress, err
 		}

@@ -60,7 +60,7 @@ func (r *Runner) backUpBeforeRollback(
 		return progress, err
 	}
 
-	ws.Sayf("\nFirst a backup of %s, so that the rollback can be undone.\n", words.Some(rollback.Applications))
+	ws.Sayf("\nBacking up %s first, so that the rollback can be undone.\n", words.Some(rollback.Applications))
 	r.Observer.Census.MarkNewLosses(ctx)
 	if p.AsOf != "" {
 		_ = markRepositories(ctx, ws, (*repository.Repository).Suspect) // it has printed a warning
@@ -73,13 +73,13 @@ func (r *Runner) backUpBeforeRollback(
 		return progress, rollbackBackupError(err)
 	}
 	if lacking := replacedSourcesMissingFrom(p, made); len(lacking) > 0 {
-		return progress, rollbackBackupError(fmt.Errorf("backup %s lacks %s", made.ID, words.Few(lacking, 8)))
+		return progress, rollbackBackupError(fmt.Errorf("backup %s does not contain %s", made.ID, words.Few(lacking, 8)))
 	}
 	pin := state.Pin{Undoes: rollback.ID, Reason: "undoes the rollback " + rollback.ID}
 	if err := pinSafetyBackup(ctx, ws, made, pin); err != nil {
 		return progress, rollbackBackupError(err)
 	}
-	ws.Sayf("\nBackup %s is kept for %s. The rollback follows.\n", made.ID, words.Span(safetyBackupLifetime))
+	ws.Sayf("\nBackup %s is kept for %s. Starting the rollback.\n", made.ID, words.Span(safetyBackupLifetime))
 	return progress, r.Interrupts.Err()
 }
 
@@ -102,7 +102,7 @@ func (r *Runner) executeSafetyBackup(
 	run := r.Executor.ExecuteSafetyBackup(ctx, progress.Prior(), encoded)
 	made := lists.Pointer(run.Backups, func(b *state.Backup) bool { return b.Backup == block && b.Kind != state.KindSafety })
 	if made == nil && run.Err == nil {
-		return nil, progress.With(run), errors.New("another run has made a backup meanwhile")
+		return nil, progress.With(run), errors.New("another run has made a backup in the meantime")
 	}
 	return made, progress.With(run), run.Err
 }
@@ -151,6 +151,6 @@ func rollbackBackupError(cause error) error {
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: "The backup before the rollback failed",
 		Detail: words.Sentence(words.Capital(strings.TrimSpace(detail))) + " Nothing was rolled back.",
-		Remedy: "Fix that, and run the command again. To roll back without that backup, " +
-			"and so without a command that undoes it, plan again with -skip-backup"}
+		Remedy: "Run the command again once a backup can be made. To roll back without that backup, " +
+			"and so without a way to undo the rollback, plan again with -skip-backup"}
 }

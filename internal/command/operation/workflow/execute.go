@@ -116,13 +116,14 @@ func markRepositories(
 	const risk = "New backups may build on files that an intruder has changed"
 	ws.Warn(risk, err)
 	return diag.Diagnostic{Severity: diag.Error, Summary: risk,
-		Detail: "The recovery is complete, but a repository's old data could not be marked.",
+		Detail: "The recovery is complete, but requeen could not mark a repository's old data as untrusted.",
 		Remedy: "check the new backup: requeen backup verify -read-all latest"}
 }
 
 // adviseNewSecrets prints that a recovery with -as-of has also restored the secrets that an intruder may know.
 func adviseNewSecrets(ws *workspace.Workspace, p *plan.Plan) {
 	if p.Recovery.MakesCluster() {
-		ws.Sayf("\nThe old passwords and keys are back too. After a break-in, replace them: requeen explain break-in\n")
+		ws.Sayf("\nThe old passwords and keys were restored too. After a break-in, replace them: " +
+			"requeen explain break-in\n")
 	}
 }

@@ -65,29 +65,30 @@ func checkMembersKeepData(ctx context.Context, ws *workspace.Workspace, s docume
 		isItsPrimary := func(o database.Standing) bool {
 			return o.Role == database.Primary && o.Group == standings[i].Group && o.Shard == standings[i].Shard
 		}
-		cause := fmt.Sprintf("%s is a replica in %s. It would follow the old data of %s, and drop all newer keys.",
+		cause := fmt.Sprintf("%s is a replica in %s. It would replicate the old data of %s, and drop all newer keys.",
 			m.Member.Service, s.Store, returning)
 		switch {
 		case errs[i] != nil:
-			cause = fmt.Sprintf("It is not known whether %s would follow %s, and drop all newer keys: %s.",
+			cause = fmt.Sprintf("It is not known whether %s would replicate from %s, and drop all newer keys: %s.",
 				m.Member.Service, returning, words.Clause(diag.Hide(errs[i].Error())))
 		case standings[i].Role != database.Secondary || slices.ContainsFunc(standings, isItsPrimary):
 			continue
 		}
-		promote := fmt.Sprintf("make %s the master and %s its replica in the stack's file, deploy that",
+		promote := fmt.Sprintf("make %s the master and %s its replica in the stack file, deploy the stack",
 			m.Member.Service, returning)
 		if standings[i].Shard != "" {
 			promote = "promote " + m.Member.Service + " with CLUSTER FAILOVER"
 		}
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.ReplicaErased,
-			Summary: "An old master could erase the keys of its living replica", Detail: cause + " Nothing was changed.",
-			Remedy: fmt.Sprintf("To keep the keys, %s, and apply again. To go on at the risk of losing them, add: -approve=%s",
+			Summary: "An old master could erase the keys of its running replica", Detail: cause + " Nothing was changed.",
+			Remedy: fmt.Sprintf("To keep the keys, %s, and apply again. To continue at the risk of losing them, "+
+				"add: -approve=%s",
 				promote, diag.ReplicaErased)}
 	}
 	return nil
 }
 
-// backUpLivingMembers makes and pins a backup of the living members of some databases, which share a backup block.
+// backUpLivingMembers makes and pins a backup of the running database members of some databases, which share a backup block.
 func (r *Runner) backUpLivingMembers(
 	ctx context.Context, progress execution.Progress, stores []document.StoreReturn,
 ) (execution.Progress, error) {
@@ -108,7 +109,7 @@ func (r *Runner) backUpLivingMembers(
 		return progress, err
 	}
 
-	ws.Sayf("\nFirst a backup of %s, with the newest data.\n", names)
+	ws.Sayf("\nBacking up the newest data first, from %s.\n", names)
 	made, progress, err := r.executeSafetyBackup(ctx, progress, backupPlan, block)
 	switch {
 	case interrupt.Is(err), made == nil && locking.IsRetryable(err):
@@ -118,7 +119,7 @@ func (r *Runner) backUpLivingMembers(
 	}
 	for _, m := range living {
 		if m.CopyIn(made) == nil {
-			return progress, memberBackupError(fmt.Errorf("backup %s lacks %s", made.ID, m.Source))
+			return progress, memberBackupError(fmt.Errorf("backup %s does not contain %s", made.ID, m.Source))
 		}
 	}
 	if err := pinSafetyBackup(ctx, ws, made, state.Pin{Reason: "has " + names + " before an old member returned"}); err != nil {
@@ -129,7 +130,8 @@ func (r *Runner) backUpLivingMembers(
 }
 
 func memberBackupError(cause error) error {
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.OldMemberReturns, Summary: "The backup of the living members failed",
-		Detail: words.Sentence(words.Capital(strings.TrimSpace(workspace.DescribeError(cause)))) + " Nothing was restored.",
-		Remedy: "Fix that, and run the command again"}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.OldMemberReturns,
+		Summary: "The backup of the running database members failed",
+		Detail:  words.Sentence(words.Capital(strings.TrimSpace(workspace.DescribeError(cause)))) + " Nothing was restored.",
+		Remedy:  "Run the command again once a backup can be made"}
 }

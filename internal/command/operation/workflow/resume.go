@@ -86,7 +86,7 @@ func (r *Runner) CloseStale(
 			return nil, progress, err
 		}
 	}
-	r.Workspace.Sayf("  does not continue: %s\n", strings.TrimSpace(describeChanges(refusal.Changes)+" "+refusal.Back))
+	r.Workspace.Sayf("  The run can't continue: %s\n", strings.TrimSpace(describeChanges(refusal.Changes)+" "+refusal.Back))
 	seen := progress.Known.Latest
 	hasLapsed := !run.HasReplaced() && len(apply.NeedsApproval(run.Plan)) > 0
 	switch {
@@ -221,10 +221,11 @@ func (s *resumption) decide(ctx context.Context, run workspace.InterruptedRun) (
 	case err != nil:
 		return false, err
 	case fate == asked.Closed:
-		ws.Sayf("The interrupted restore is not finished, since you ask for another one: %s\n", run.Plan.Summary)
+		ws.Sayf("The interrupted restore will not be finished, because you requested another restore: %s\n",
+			run.Plan.Summary)
 		return false, s.close(ctx, run)
 	case fate == asked.GivenUp:
-		ws.Sayf("requeen gives up the interrupted run, since you ask for a restore: %s\n", run.Plan.Summary)
+		ws.Sayf("requeen gives up the interrupted run, because you requested a restore: %s\n", run.Plan.Summary)
 		return false, s.giveUpOrClose(ctx, run)
 	case run.HasReplaced(), run.Running, len(apply.NeedsApproval(run.Plan)) == 0:
 		return true, nil
@@ -271,7 +272,7 @@ func (s *resumption) approveAgain(run workspace.InterruptedRun) (isApproved bool
 // finish runs the remaining steps of a run, or closes it if that turns out to be impossible.
 func (s *resumption) finish(ctx context.Context, run workspace.InterruptedRun) (err error) {
 	if !run.Running { // otherwise it is not interrupted, which package apply reports
-		s.Workspace.Sayf("Finishing the run that was cut: %s\n", run.Plan.Summary)
+		s.Workspace.Sayf("Finishing the interrupted run: %s\n", run.Plan.Summary)
 	}
 	began := s.Workspace.Now()
 	job := execution.ResumeJob(run, s.options)

@@ -32,11 +32,12 @@ func WarnOfInterruptedRuns(ws *workspace.Workspace) error {
 		case !run.HasReplaced():
 			remedy = workspace.InterruptedRunRemedy
 		case run.Plan.KeepsSwarm(run.Intended):
-			remedy = "requeen apply may first restore the backup, whatever this plan says. " +
+			remedy = "requeen apply may first restore the backup, regardless of this plan. " +
 				"To keep the swarm instead, as long as it has its quorum: requeen abandon"
 		}
 		terminal.ScreenOf(ws.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.UnfinishedRun,
-			Summary: row.Title, Detail: "its plan is " + run.Digest + ", its journal is in " + run.Dir + ".", Remedy: remedy}})
+			Summary: row.Title, Detail: "Its plan is " + run.Digest + ", and its journal is in " + run.Dir + ".",
+			Remedy: remedy}})
 	}
 	return nil
 }

@@ -206,7 +206,7 @@ func TestLatestTypedAgainRestoresOnce(t *testing.T) {
 		s.AutoApprove = true
 		opts := execution.Options{Request: planning.Request{Restore: asked}, Approval: apply.Approval{Codes: []string{"RQ131"}}}
 		resumed, err := NewRunner(s).Resume(t.Context(), Resumed{}, opts)
-		if err != nil || !strings.Contains(said.String(), "Finishing the run that was cut") {
+		if err != nil || !strings.Contains(said.String(), "Finishing the interrupted run") {
 			t.Fatalf("the run is not finished: %v\n%s", err, &said)
 		}
 		if resumed.Remaining(opts.Request).Restore != "" {

@@ -118,7 +118,7 @@ func (r *Runner) executeSchedules(
 		return progress, err
 	}
 	job := execution.Job{Encoded: encoded, LaterStep: shownAs}
-	r.announce(job, "The schedule follows.")
+	r.announce(job, "Installing the schedule.")
 	err = r.NewLockWaiter().Retry(ctx, func() error {
 		run := r.executeSteps(ctx, progress, job)
 		run.Purpose = execution.ForSchedules
@@ -139,7 +139,7 @@ func CheckSchedulesPlanned(ws *workspace.Workspace, p *plan.Plan, due []plan.Lat
 			causes = append(causes, cause)
 			continue
 		}
-		cause.Severity, cause.Summary = diag.Warning, "The schedule has no login on "+u.Node+" yet"
+		cause.Severity, cause.Summary = diag.Warning, "The schedule can't log in to "+u.Node+" yet"
 		terminal.ScreenOf(ws.Err).Diagnostics(diag.Diagnostics{cause})
 	}
 	return causes.Err()
@@ -157,7 +157,7 @@ func isInstalled(cfg *schema.Config, seen *state.State, l plan.LaterSchedule) bo
 // missingSchedulesError returns the last message of a recovery whose schedules are not in place. It says what is back,
 // which backups will not be made, why, and what to type.
 func missingSchedulesError(finished *plan.Plan, missing []string, cause, earlier error) diag.Diagnostic {
-	lack := "a schedule could not be renewed"
+	lack := "a schedule could not be updated"
 	if len(missing) > 0 {
 		lack = "no scheduled backup runs for " + words.List(words.Quoted(missing))
 	}

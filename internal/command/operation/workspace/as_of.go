@@ -65,7 +65,7 @@ func (o *Options) ResolveAsOf(repositories []schema.Repository) error {
 	switch at, isTime := state.TimeNamed(past, o.Now().Local()); {
 	case isTime && at.After(o.Now()):
 		return AsOfError("-as-of is in the future: "+words.LocalTime(at),
-			"name an earlier time. A day without a time of day stands for its end")
+			"name an earlier time. A day without a time of day means the end of that day")
 	case isTime:
 		past = at.UTC().Format(time.RFC3339)
 	case !path.IsAbs(past):
@@ -81,7 +81,7 @@ func (o *Options) ResolveAsOf(repositories []schema.Repository) error {
 		if repositories[i].AsOf == past {
 			readable = append(readable, r.Name)
 		} else {
-			leftOut += " Repository " + r.Name + " is left out."
+			leftOut += fmt.Sprintf(" Repository %q is skipped.", r.Name)
 		}
 	}
 	switch name := strings.TrimSuffix(prefix, "="); {
@@ -91,7 +91,7 @@ func (o *Options) ResolveAsOf(repositories []schema.Repository) error {
 	case len(readable) == 0:
 		return AsOfError("No repository can be read as of "+o.AsOf,
 			"give a time for an s3:// repository, or a snapshot's path for a file:// or sftp:// one. "+
-				"For other storages, bring the old versions back with the provider's tools")
+				"For other kinds of storage, restore the old versions with the provider's tools")
 	case len(readable) > 1 && path.IsAbs(past):
 		return AsOfError("The snapshot may belong to "+strings.Join(readable, " or "),
 			"name its repository: -as-of "+words.Argument(readable[0]+"="+past))
@@ -134,7 +134,7 @@ func (w *Workspace) SuggestAsOf(name, at string) {
 	}
 	w.asOfCommand = "requeen " + strings.Join(lists.Map(w.Arguments, words.Argument), " ") + AsOfFlag(at)
 	w.Screen(w.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.OldVersions,
-		Summary: "Repository " + name + " has lost backups, but its bucket has their old versions",
+		Summary: fmt.Sprintf("Repository %q has lost backups, but its bucket has their old versions", name),
 		Detail: "The last backup before the loss was stored at " + at +
 			". After a break-in, see: requeen explain break-in",
 		Remedy: "to read the bucket as it was then:\n  " + w.asOfCommand}})

@@ -58,7 +58,7 @@ func (o *Options) JournalRoot() string {
 // Warn prints a warning about a failure that does not affect the backup.
 func (o *Options) Warn(summary string, err error) {
 	terminal.ScreenOf(o.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: summary,
-		Detail: err.Error() + ". The backup itself is fine.", Remedy: "Fix what the message names."}})
+		Detail: err.Error() + ". The backup itself is fine."}})
 }
 
 // Printf writes to standard output, unless the output is JSON.
