@@ -205,11 +205,11 @@ func TestWhoIsInNoSwarm(t *testing.T) {
 		change func(h *state.Host)
 		remedy string // empty: no difference
 	}{
-		"left":            {nil, "docker swarm join-token worker, typed on a manager"},
-		"nothing on disk": {func(h *state.Host) { h.SwarmDir = state.SwarmDir{Presence: state.Absent} }, "typed on a manager"},
+		"left":            {nil, "docker swarm join-token worker, run on a manager"},
+		"nothing on disk": {func(h *state.Host) { h.SwarmDir = state.SwarmDir{Presence: state.Absent} }, "run on a manager"},
 		"its engine is down": {func(h *state.Host) {
 			h.Engine, h.Service.ActiveState = state.Engine{Answered: state.Absent}, "inactive"
-		}, "Start the engine of w1"},
+		}, "Start Docker on w1"},
 		"a rest on the disk": {func(h *state.Host) { h.SwarmDir.HasKey = true }, "docker.socket && mv -T /var/lib/docker/swarm /var/lib/docker/swarm.left && systemctl start docker.service docker.socket. The next plan then joins it"},
 		"a rest on the disk, and one beside it": {func(h *state.Host) {
 			h.SwarmDir.HasKey, h.SetAsides = true, []state.SetAside{{Path: "/var/lib/docker/swarm.left"}}

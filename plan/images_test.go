@@ -46,7 +46,7 @@ func TestTheImageThatRan(t *testing.T) {
 		{name: "no registry answers, and the node has the tag", edit: runsOld},
 		{name: "only the node has the image", tag: moved, digest: absent, edit: runsOld, pin: digest},
 		{name: "nobody has the image", tag: moved, digest: absent, says: "RQ297"},
-		{name: "the image is excluded", exclude: "image.shop:1", tag: moved, digest: absent, says: "not in the backup: the image shop:1"},
+		{name: "the image is excluded", exclude: "image.shop:1", tag: moved, digest: absent, says: "not in the backup): the image shop:1"},
 		{name: "a service is made with its pin", isStored: true, tag: moved, edit: removed, pin: local},
 		{name: "a service is made without its image", tag: moved, digest: absent, edit: removed, pin: digest, says: "could not start"},
 	} {

@@ -157,7 +157,7 @@ func TestWaitingTellsWhoIsDown(t *testing.T) {
 		}
 	}
 	in.State.Swarm.Lock = &state.Lock{Number: 3, Owner: "somebody", AliveAt: in.State.ObservedAt}
-	if told := plan.Waiting(in.Config, in.State); len(told) != 1 || !strings.Contains(told[0], "while somebody is at work") || !strings.Contains(told[0], "db_postgres and web") {
+	if told := plan.Waiting(in.Config, in.State); len(told) != 1 || !strings.Contains(told[0], "while somebody is working") || !strings.Contains(told[0], "db_postgres and web") {
 		t.Errorf("while a run is at work: %q", told)
 	}
 }

@@ -180,7 +180,7 @@ func (e edit) judge(f *plantest.Failures, where string, c *community, first, las
 		} else if declared == nil && !e.prune {
 			continue
 		}
-		if !strings.Contains(said, n.Hostname) && n.Hostname != e.down && n.Hostname != e.stopped && !strings.Contains(said, "that entry may be its own") {
+		if !strings.Contains(said, n.Hostname) && n.Hostname != e.down && n.Hostname != e.stopped && !strings.Contains(said, "the entry may belong to that node") {
 			f.Add(where+"an entry is left", e, n.Hostname+": "+c.end())
 		}
 	}

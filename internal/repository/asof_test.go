@@ -83,9 +83,9 @@ func TestPastChoosesVersions(t *testing.T) {
 
 func TestPastExplainsItsErrors(t *testing.T) {
 	for want, entries := range map[string][]string{
-		"s3:ListBucketVersions": nil,
-		"kept no versions":      {listedVersion("Version", "a/manifest.json", "null", "11:00:00", true)},
-		"held no backup":        {listedVersion("Version", "a/manifest.json", "v", "13:00:00", true)},
+		"s3:ListBucketVersions":  nil,
+		"has no object versions": {listedVersion("Version", "a/manifest.json", "null", "11:00:00", true)},
+		"held no backup":         {listedVersion("Version", "a/manifest.json", "v", "13:00:00", true)},
 	} {
 		if _, err := pastAtNoon(t, entries...).List(t.Context(), "prod/"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v lacks %q", err, want)

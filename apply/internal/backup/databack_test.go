@@ -27,7 +27,7 @@ func TestACommandAfterFails(t *testing.T) {
 			t.Errorf("told is\n%s", told)
 		}
 		var failed *apply.RunError
-		if errors.As(err, &failed) == goesOn || err != nil && (failed.Diag.Code != "RQ450" || strings.Contains(err.Error(), "at rest")) {
+		if errors.As(err, &failed) == goesOn || err != nil && (failed.Diag.Code != "RQ450" || strings.Contains(err.Error(), "scaled to 0")) {
 			t.Errorf("continue %v: %v", goesOn, err)
 		}
 	}
@@ -215,7 +215,7 @@ func TestACutRunWakesItsServicesBesideACopy(t *testing.T) {
 		}
 		_, err, _ = runtest.Start(w.Process(), q)
 		var held *apply.HeldError
-		if wrong := w.AtScale(); !errors.As(err, &held) || len(wrong) > 0 || strings.Contains(err.Error(), "at rest") {
+		if wrong := w.AtScale(); !errors.As(err, &held) || len(wrong) > 0 || strings.Contains(err.Error(), "scaled to 0") {
 			t.Errorf("cut after %s: %v: %v", port, wrong, err)
 		}
 		if err := lock.Release(t.Context()); err != nil {

@@ -140,7 +140,7 @@ func TestRecoveryReleasesAHostThatSomebodyJoined(t *testing.T) {
 	if _, err, _ := runtest.Start(process, q); err != nil || joined == "" {
 		t.Fatalf("%q was joined by hand: %v", joined, err)
 	}
-	if told := runtest.Texts(process, apply.Note); strings.Contains(told, "tried again") {
+	if told := runtest.Texts(process, apply.Note); strings.Contains(told, "and then retrying") {
 		t.Errorf("%s could not be let go at once: %s", joined, told)
 	}
 	for _, r := range w.State().Host(joined).Recoveries {

@@ -16,8 +16,8 @@ import (
 // A plan without an await-services step, as earlier versions made it, is judged like one that has it.
 func TestARestoreNamesTheServicesThatAreNotBack(t *testing.T) {
 	for reason, spoil := range map[string]func(*applytest.App){
-		"task: non-zero exit (1)":                            func(a *applytest.App) { a.Crashes = true },
-		"no node that takes tasks fulfils node.hostname==w9": func(a *applytest.App) { a.Constraint = "node.hostname==w9" },
+		"task: non-zero exit (1)":                    func(a *applytest.App) { a.Crashes = true },
+		"no active node satisfies node.hostname==w9": func(a *applytest.App) { a.Constraint = "node.hostname==w9" },
 	} {
 		w := runtest.WithPlaces()
 		spoil(w.Apps["db"])

@@ -87,7 +87,7 @@ func TestCreationIsRefused(t *testing.T) {
 		"m3 has the state of a swarm": func(st *state.State) {
 			st.Host("m3").SwarmDir = state.SwarmDir{Presence: state.Present, NodeID: "old", ClusterID: "old", HasRaft: true}
 		},
-		"-create has not made": func(st *state.State) { *st = *applytest.New(3).State() },
+		"-create did not create": func(st *state.State) { *st = *applytest.New(3).State() },
 	} {
 		w := creation.make()
 		st := w.State()
@@ -107,9 +107,9 @@ func TestCreationIsRefused(t *testing.T) {
 func TestCreationNeedsItsConfiguration(t *testing.T) {
 	w := creation.make()
 	for says, edit := range map[string]func(*schema.Config){
-		"unlock key would be saved nowhere": func(c *schema.Config) { c.Recovery = nil },
-		"Remove id":                         func(c *schema.Config) { c.Cluster.ID = "old" },
-		"don't work together":               func(c *schema.Config) { c.Cluster.Settings.HeartbeatTick = ptr(10) },
+		"unlock key would not be saved anywhere": func(c *schema.Config) { c.Recovery = nil },
+		"Remove id":                              func(c *schema.Config) { c.Cluster.ID = "old" },
+		"don't work together":                    func(c *schema.Config) { c.Cluster.Settings.HeartbeatTick = ptr(10) },
 	} {
 		cfg := runtest.Declared(w, creation.declare)
 		edit(cfg)
@@ -132,7 +132,7 @@ func refusesCreation(t *testing.T, in plan.Input, says string) {
 
 func TestJoinNamesAnotherEngine(t *testing.T) {
 	for _, x := range []wish{creation, wishes[0]} {
-		for version, want := range map[string]string{"28.5.1": "", "26.1.5": "The swarm is managed with Docker 28.5, and is joined by w1 with Docker 26.1."} {
+		for version, want := range map[string]string{"28.5.1": "", "26.1.5": "The managers run Docker 28.5, but the plan joins w1 with Docker 26.1."} {
 			w := x.make()
 			st := w.State()
 			st.Host("w1").Engine.Version = version

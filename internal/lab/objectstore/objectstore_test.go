@@ -143,7 +143,7 @@ func TestServerDies(t *testing.T) {
 	err := store(t.Context(), r, backupID, &trigger{r: noise(80 << 20), at: 40 << 20, do: s.kill})
 	says(t, err, "can't be reached", "The backup does not exist")
 	_, err = r.List(t.Context())
-	says(t, err, "can't be reached", "unknown, which is not the same as none")
+	says(t, err, "can't be reached", "may hold backups that requeen can't see")
 	s.start()
 	if list, err := r.List(t.Context()); err != nil || len(list) != 0 {
 		t.Errorf("%v, %v", list, err)

@@ -31,7 +31,7 @@ func TestThePageGoesStaleWithMaxAge(t *testing.T) {
 func TestThePageShowsEarlierDamage(t *testing.T) {
 	o := fakeStore{}.Overview(t.Context(), false)
 	o.Report.Findings = []status.Finding{{Severity: status.Note, Code: diag.SourcesDamaged}}
-	if text := Public(o); !strings.Contains(text, "Stored data are damaged") {
+	if text := Public(o); !strings.Contains(text, "Stored data is damaged") {
 		t.Error(text)
 	}
 }

@@ -104,7 +104,7 @@ func TestRows(t *testing.T) {
 		want []string
 	}{
 		"all has a way back": {func(team) {}, "", []string{
-			"m1, m3 or w2 works run on - a new host\n",
+			"m1, m3 or w2 works keep running - a new host\n",
 			"m2 works wiki stops up to 1 h a new host\n",
 			"w1 works cache starts empty on w2; shop stops up to 1 h a new host, then -restore\n",
 			"zone a no quorum wiki stops up to 1 h new hosts, force_new_cluster\n",
@@ -134,7 +134,7 @@ func TestRows(t *testing.T) {
 			wiki := w.State.Swarm.Application("wiki")
 			wiki.Constraints, wiki.Tasks = state.WithHome(nil, state.Home(plantest.IDOf("m2"))), []state.PlannedTask{{Slot: 1, FormerNodeID: plantest.IDOf("m2")}}
 		}, "", []string{"m2 works wiki stays down up to 1 h a new host; fails with RQ231"}},
-		"a manager is dead already": {func(w team) { plantest.Lose(w.State, "m3") }, "", []string{"m1 no quorum run on - a new host, force_new_cluster", "new hosts, restore"}},
+		"a manager is dead already": {func(w team) { plantest.Lose(w.State, "m3") }, "", []string{"m1 no quorum keep running - a new host, force_new_cluster", "new hosts, restore"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := shop(t)

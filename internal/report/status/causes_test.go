@@ -53,7 +53,7 @@ func TestTheCauseComesFirst(t *testing.T) {
 		"manager-away":          "m2 can't be reached: ssh: ",
 		"named-unreachable":     "m2 can't be reached: ssh: ",
 		"data-away":             "w1 can't be reached: ssh: ",
-		"unknown-root-of-one":   "m3 may still have the complete state",
+		"unknown-root-of-one":   "m3 may still have the complete swarm state",
 		"elsewhere-survivor":    "Recovery 20250310T025000Z-c0ffee of cluster \"staging\"",
 		"start-one-unreachable": "The cluster is stopped",    // and comes back without the one that is away
 		"unreachable-host":      `Backup "state" is overdue`, // and is made without it

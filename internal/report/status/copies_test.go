@@ -16,7 +16,7 @@ func TestCopies(t *testing.T) {
 		finding string
 	}{
 		"copies-fresh":   {[]status.Copy{{Repository: "local", Looked: true, Holds: true, Stored: 1}, {Repository: "nas", Looked: true, Holds: true, Stored: 1}}, false, ""},
-		"copies-missing": {[]status.Copy{{Repository: "local", Looked: true, Holds: true, Stored: 1}, {Repository: "nas", Looked: true}}, true, "it is in local, but not in nas"},
+		"copies-missing": {[]status.Copy{{Repository: "local", Looked: true, Holds: true, Stored: 1}, {Repository: "nas", Looked: true}}, true, `it is in repository "local", but not in "nas"`},
 		"copies-one-down": {[]status.Copy{{Repository: "local", Looked: true, Holds: true, Stored: 1}, {Repository: "nas"}}, true,
 			`Repository "nas" can't be used`},
 	} {

@@ -19,7 +19,7 @@ func TestServicesThatWaitAreToldBesideNodes(t *testing.T) {
 			Waits: state.PendingRestore{ID: "20250310T025500Z-c0ffee", Backup: "b", Repository: "local", Sources: []string{"volume.pgdata"}}.Value()}}
 	})
 	if !slices.ContainsFunc(r.Findings, func(f status.Finding) bool {
-		return f.Severity == status.NeedsHand && strings.Contains(f.Text, "restore of their data was interrupted")
+		return f.Severity == status.NeedsHand && strings.Contains(f.Text, "A data restore was interrupted")
 	}) {
 		t.Errorf("%+v", r.Findings)
 	}

@@ -68,7 +68,7 @@ func TestAManagerWithANewDiskHasBeenSeen(t *testing.T) {
 		r := judged(t, "grow-wiped", func(in *status.Input) { c.change(host(in, "m3"), &in.State.Swarm.Nodes[2]) })
 		there, unseen := false, false
 		for _, f := range r.Findings {
-			there = there || f.Node == "m3" && strings.Contains(f.Text, "The host of m3 is there, but is in no swarm")
+			there = there || f.Node == "m3" && strings.Contains(f.Text, "The host of m3 is reachable, but is in no swarm")
 			unseen = unseen || f.Code == diag.ManagerUnfenced
 		}
 		if there != c.seen || unseen == c.seen {

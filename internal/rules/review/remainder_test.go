@@ -27,7 +27,7 @@ func TestCompareRemainder(t *testing.T) {
 		"an ended restore is repeated": {ended, same, "Newly planned: restore-volume"},
 		"a begun restore is left out":  {begun, withoutRestore, "No longer planned: restore-volume"},
 		"another backup":               {begun, func(p *document.Plan) { p.Steps[1].DataRestore.Backup = "b2" }, "restore-volume"},
-		"another machine":              {begun, func(p *document.Plan) { p.Fingerprint.Hosts[0].MachineID = "second" }, "w2 is another"},
+		"another machine":              {begun, func(p *document.Plan) { p.Fingerprint.Hosts[0].MachineID = "second" }, "w2 is now a different machine"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			current := planned()

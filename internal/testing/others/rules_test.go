@@ -270,7 +270,7 @@ func (s *scene) tidy(words string) {
 	for _, name := range s.w.Held() {
 		s.fail("a lock is left: of %s", name)
 	}
-	if s.w.State().Swarm == nil && strings.Contains(words, "To go on without ") {
+	if s.w.State().Swarm == nil && strings.Contains(words, "To continue without ") {
 		return // whether the swarm comes back without those data is for its owner to say
 	}
 	for _, h := range s.w.State().Hosts {

@@ -210,7 +210,7 @@ func (u *user) run(r *run, raw []byte) (err error) {
 	}()
 	u.ran, err = apply.Start(ctx, r.process.Ports(), u.request(r.p, r.digest, raw))
 	s.reports(r, err)
-	if err != nil && strings.Contains(err.Error(), "Nothing of the data was changed") {
+	if err != nil && strings.Contains(err.Error(), "No data was changed") {
 		delete(s.approved, r.digest) // whoever reads that takes the restore for ended
 	}
 	return err

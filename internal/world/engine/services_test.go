@@ -74,7 +74,7 @@ func TestForceServiceRefusesAndSays(t *testing.T) {
 		"a job":               {servicesAt(33, "", `"ReplicatedJob": {"TotalCompletions": 3}`, ""), "m", nil, "is a job"},
 		"a job on every node": {servicesAt(33, "", `"GlobalJob": {}`, ""), "m", nil, "is a job"},
 		"no mark":             {servicesAt(33, "", replicated, ""), "", nil, "no mark"},
-		"none":                {answer{body: `[{"ID": "s9", "Spec": {"Name": "web2"}}]`}, "m", ErrNoSuchService, `called "web"`},
+		"none":                {answer{body: `[{"ID": "s9", "Spec": {"Name": "web2"}}]`}, "m", ErrNoSuchService, `named "web"`},
 		"no leader":           {answer{status: 500, file: "error-no-leader.json"}, "m", ErrNoLeader, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -64,7 +64,7 @@ func TestTheFirstUseOfADirectory(t *testing.T) {
 		if r.Looked != looked || (r.FirstUse == nil) != (looked == state.Absent) || r.FirstUse != nil && *r.FirstUse != first {
 			t.Errorf("the schedule has backups in %s: %+v", seen, r)
 		}
-		if looked == state.Absent && (r.Problem == nil || r.Problem.Code != diag.RepositoryElsewhere || !strings.Contains(r.Problem.Text, "schedule of backup state on m1")) {
+		if looked == state.Absent && (r.Problem == nil || r.Problem.Code != diag.RepositoryElsewhere || !strings.Contains(r.Problem.Text, `schedule of backup "state" on m1`)) {
 			t.Errorf("problem %+v", r.Problem)
 		}
 	}

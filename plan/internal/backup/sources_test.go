@@ -129,7 +129,7 @@ func TestTheLatestBackupOfData(t *testing.T) {
 		says          string
 	}{
 		"both in the newest":       {data("a", "b"), data("a", "b"), false, "newest", ""},
-		"both in the older":        {data("a"), data("a", "b"), false, "older", "holds nothing of volume.b"},
+		"both in the older":        {data("a"), data("a", "b"), false, "older", "has no data for volume.b"},
 		"another block's is newer": {nil, data("a", "b"), true, "older", ""},
 		"in one each":              {data("a"), data("b"), false, "", "volume.a is in 2025"},
 	} {
@@ -211,7 +211,7 @@ func TestDataThatTheServiceHasLeft(t *testing.T) {
 		in.Config.Backups[0].Data[0].Quiesce = []string{"db"}
 		in.State.Swarm.Services = []state.ServiceScale{{ID: "s1", Name: "db", Mode: "replicated", Replicas: 1, Volumes: []string{"pgdata"}, RunsOn: []string{plantest.IDOf(on)}}}
 		p := plantest.Built(t, in.Config, in.State)
-		if plantest.Says(p, diag.DataNotFresh, "Service db runs on m2, with its own volume pgdata there, and not on w1") != left || len(p.Steps) > 0 {
+		if plantest.Says(p, diag.DataNotFresh, "Service db runs on m2 and uses that node's volume pgdata, not the one on w1") != left || len(p.Steps) > 0 {
 			t.Errorf("it runs on %s: steps %s, unmet %+v", on, plantest.StepsOf(p), p.Unmet)
 		}
 	}

@@ -194,7 +194,7 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 		h.Remedy, commands = "If data is missing, restore the good copy",
 			[]string{restoreCommand(better.Backup, held.ID())}
 		if gap := holder.Backup.TakenAt.Sub(better.Backup.TakenAt); gap > 0 {
-			h.Remedy = "If data is missing, restore the older copy, which lacks " + words.Span(gap) + " of later work"
+			h.Remedy = "If data is missing, restore the older copy, which misses " + words.Span(gap) + " of later changes"
 		}
 	}
 	kind := document.TaskOptional

@@ -124,21 +124,21 @@ func TestLeftRecoveries(t *testing.T) {
 		"fenced":                       {m1: held(state.RecoveryFenced), stuck: "moved the swarm state of m1 aside"},
 		"swapped":                      {m1: held(state.RecoverySwapped), stuck: "moved the swarm state of m1 aside"},
 		"fenced elsewhere":             {m1: held(state.RecoveryHeld), set: func(_ *schema.Config, st *state.State) { cutBy(st, "m2", leftID, state.RecoveryFenced) }, stuck: "moved the swarm state of m2 aside"},
-		"let go elsewhere":             {m1: held(state.RecoveryHeld), set: func(_ *schema.Config, st *state.State) { cutBy(st, "m2", leftID, state.RecoveryLifted) }, stuck: "started the engine of m2 again"},
+		"let go elsewhere":             {m1: held(state.RecoveryHeld), set: func(_ *schema.Config, st *state.State) { cutBy(st, "m2", leftID, state.RecoveryLifted) }, stuck: "restarted Docker on m2"},
 		"recovered since":              {m1: held(state.RecoveryHeld), set: func(_ *schema.Config, st *state.State) { recoveredWithout(st, "m1", "20250302T120000Z-bbbbbb") }, stuck: "been recovered since"},
 		"recovered before":             {m1: held(state.RecoveryHeld), set: func(_ *schema.Config, st *state.State) { st.Swarm.Epoch = "20250201T120000Z-bbbbbb" }},
 		"another one came after it": {m1: held(state.RecoveryHeld), set: func(_ *schema.Config, st *state.State) {
 			plantest.Lost(st)
 			cutBy(st, "m2", "20250302T120000Z-bbbbbb", state.RecoverySwapped)
-		}, stuck: "may have come after it"},
+		}, stuck: "may have run after it"},
 		"another one by a clock that is late": {m1: held(state.RecoveryHeld), set: func(_ *schema.Config, st *state.State) {
 			plantest.Lost(st)
 			cutBy(st, "m2", "20250301T115000Z-bbbbbb", state.RecoverySwapped)
-		}, stuck: "may have come after it"},
+		}, stuck: "may have run after it"},
 		"another one by a clock that is late, over": {m1: held(state.RecoveryHeld), set: func(_ *schema.Config, st *state.State) {
 			plantest.Lost(st)
 			cutBy(st, "m2", "20250301T115000Z-bbbbbb", state.RecoveryLifted)
-		}, stuck: "may have come after it"},
+		}, stuck: "may have run after it"},
 		"recovered since by a clock that is late": {m1: held(state.RecoveryHeld), set: func(_ *schema.Config, st *state.State) { recoveredWithout(st, "m1", "20250301T115000Z-bbbbbb") }, stuck: "may have been recovered since"},
 		"recovered before without m1, as m2 tells, and nobody answers": {m1: held(state.RecoveryHeld), set: func(_ *schema.Config, st *state.State) {
 			plantest.Lost(st)
@@ -203,7 +203,7 @@ func TestWhatALivingRecoveryHoldsIsItsOwn(t *testing.T) {
 		p := plantest.Build(t, cfg, st)
 		touched := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Node == "m2" })
 		told := slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool {
-			return u.Code == diag.RunInProgress && strings.Contains(u.Goal, "m2") && strings.Contains(u.Reason, "The next plan does") // the run may be a backup
+			return u.Code == diag.RunInProgress && strings.Contains(u.Goal, "m2") && strings.Contains(u.Reason, "The next plan shows what remains") // the run may be a backup
 		})
 		if touched != starts || told == starts {
 			t.Errorf("silent for %s: %s; %+v", silent, p.Summary, p.Unmet)

@@ -38,7 +38,7 @@ func TestWhatMayBeNewerThanABackupIsTold(t *testing.T) {
 		"set aside by a recovery": {aside("/var/lib/docker/swarm.requeen-20250310T010000Z-5f0c9a", time.Hour), ""},
 		"a NAS that is not up yet": {func(st *state.State) {
 			st.Repositories = append(st.Repositories, state.Repository{Name: "nas", URL: "file:///mnt/nas", Looked: state.Absent})
-		}, "A newer backup may be in nas"},
+		}, `A newer backup may be in repository "nas"`},
 	} {
 		cfg, st := lostDisks(c.change)
 		plantest.Keep(st, plantest.BackedUp(5*time.Hour, ""))

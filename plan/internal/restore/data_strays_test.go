@@ -29,12 +29,12 @@ func onManager(t *testing.T, age time.Duration) plan.Input {
 }
 
 // TestNoServiceIsStoppedThatCantStartAgain: m2 is paused, and its database runs on. A nightly backup scales it to 0 and lets it
-// start on m2 alone, which takes no task. It is down until somebody lets m2 take tasks again, and the plan does not say so.
+// start on m2 alone, which accepts no task. It is down until somebody lets m2 take tasks again, and the plan does not say so.
 func TestNoServiceIsStoppedThatCantStartAgain(t *testing.T) {
 	in := onManager(t, 26*time.Hour)
 	in.Config.Nodes[1].Availability, plantest.Member(in.State, "m2").Availability = schema.AvailabilityPause, schema.AvailabilityPause
 	p := plantest.Built(t, in.Config, in.State)
-	told := regexp.MustCompile(`(?s)\bdb\b.*(paused|takes no task)|(paused|takes no task).*\bdb\b`)
+	told := regexp.MustCompile(`(?s)\bdb\b.*(paused|accepts no task)|(paused|accepts no task).*\bdb\b`)
 	if slices.Contains(plantest.KindsOf(p), plan.Quiesce) &&
 		!slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return told.MatchString(h.Text) }) &&
 		!slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return told.MatchString(u.Reason) }) {

@@ -17,7 +17,7 @@ func TestARecoveryNamesWhatDatabasesComeBackWithout(t *testing.T) {
 		b.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: state.ByBaseBackup, Lacks: "its replication slots"}}
 		b.Homeless = []state.Database{{Kind: "redis", Name: "shop_queue"}}
 	})
-	for _, want := range []string{"PostgreSQL of shop_db comes back without its replication slots", "has no data of Redis of shop_queue"} {
+	for _, want := range []string{"PostgreSQL of shop_db is restored without its replication slots", "has no data of Redis of shop_queue"} {
 		if !strings.Contains(fmt.Sprint(p.Hazards), want) {
 			t.Errorf("no hazard says %q: %+v", want, p.Hazards)
 		}

@@ -48,7 +48,7 @@ func TestADumpComesBackWithItsService(t *testing.T) {
 			edit: func(_ *state.State, b *state.Backup) {
 				b.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: state.ByReading}}
 			}},
-		"its volume is on another node": {only: "stack.shop", says: "not known whether shop_db finds its data",
+		"its volume is on another node": {only: "stack.shop", says: "not known whether shop_db will find its data",
 			edit: func(st *state.State, _ *state.Backup) {
 				st.Host("m2").Storage.Volumes = []state.LocalVolume{{Name: "shop_1"}}
 			}},

@@ -31,7 +31,7 @@ func TestARecoveryTakesTheNewestCopyThatCanStart(t *testing.T) {
 		"a dropped table": {func(b *state.Backup) {
 			b.Data[0].Suspect, b.Data[0].LostSince = "has lost a table", plantest.HeldData(25*time.Hour).ID
 			b.Data[0].Contents = []state.Contents{state.NewContents("mysql", "db", []state.Table{orders}).Public()}
-		}, false, "The loss is in shop.coupons."},
+		}, false, "Rows are missing from shop.coupons."},
 		"fewer bytes":     {func(b *state.Backup) { b.Data[0].ShrunkFrom = 1 << 40 }, false, "has shrunk"},
 		"an old snapshot": {method(state.ByOldSnapshot), false, "no new snapshot"},
 		"torn":            {method(state.ByReading), true, "no consistent copy"},

@@ -28,7 +28,7 @@ func TestRollbackAcrossAMovedLink(t *testing.T) {
 		"writable":         {target: "key2.pem", kind: state.PathFile, isWritable: true, isRestored: true, asks: true, says: "the link " + link},
 		"excluded":         {target: "key2.pem", kind: state.PathFile, isWritable: true, exclude: id},
 		"leads to a gap":   {target: "key2.pem", kind: state.PathMissing, isRestored: true, asks: true, says: "writes to /etc/tls/key2.pem"},
-		"a new host's gap": {target: "key2.pem", kind: state.PathMissing, isNewHost: true, isRestored: true, says: "by a link to /etc/tls/key2.pem"},
+		"a new host's gap": {target: "key2.pem", kind: state.PathMissing, isNewHost: true, isRestored: true, says: "through a link to /etc/tls/key2.pem"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := plantest.BadRelease(t, "application.shop", c.exclude, func(in *plan.Input) {

@@ -54,10 +54,10 @@ func TestPortsThatAnotherServiceHas(t *testing.T) {
 	other := publishing("v9", "other", "80/tcp 443/tcp 443/udp", "30005/tcp", "9100/tcp")
 	other.Fields["ports"] = state.SpecField{Value: "0 -> 9000/tcp ingress, 443 -> 8443/tcp ingress, 443 -> 8443/udp ingress, 80 -> 8080/tcp ingress, 9100 -> 9100/tcp host"}
 	for ports, want := range map[string]string{
-		"80/tcp 443/tcp": "Service a publishes ports 80/tcp and 443/tcp, which other uses now. Leave this service out (-exclude=service.a), or take the ports from other: docker service update --publish-rm 8080/tcp --publish-rm 8443/tcp other",
-		"443/udp":        "take the port from other: docker service update --publish-rm 8443/udp other",
-		"30005/tcp":      "take the port from other: docker service update --publish-rm 9000/tcp other",
-		"9100/tcp":       "take the port from other: docker service update --publish-rm target=9100,protocol=tcp,mode=host other",
+		"80/tcp 443/tcp": "Service a publishes ports 80/tcp and 443/tcp, which other uses now. Leave this service out (-exclude=service.a), or remove the ports from other: docker service update --publish-rm 8080/tcp --publish-rm 8443/tcp other",
+		"443/udp":        "remove the port from other: docker service update --publish-rm 8443/udp other",
+		"30005/tcp":      "remove the port from other: docker service update --publish-rm 9000/tcp other",
+		"9100/tcp":       "remove the port from other: docker service update --publish-rm target=9100,protocol=tcp,mode=host other",
 	} {
 		if have := plantest.InLines(bringsOf(t, "service.a", []state.Spec{publishing("v1", "a", ports, "", "")}, []state.Spec{other})); !strings.Contains(have, want) {
 			t.Errorf("%s:\n%s\nwant\n%s", ports, have, want)

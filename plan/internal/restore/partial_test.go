@@ -40,7 +40,7 @@ func TestNoSwarmIsRecoveredFromAPartialBackup(t *testing.T) {
 				t.Errorf("%s, -restore=%s: %s; %s", kind, restore, p.Summary, plantest.UnmetText(p))
 			}
 		}
-		if p := plantest.Restoring(t, cfg, st, partial.ID, ""); len(p.Steps) > 0 || !plantest.Says(p, diag.BackupPartial, "application.shop only") {
+		if p := plantest.Restoring(t, cfg, st, partial.ID, ""); len(p.Steps) > 0 || !plantest.Says(p, diag.BackupPartial, "only the data of application.shop") {
 			t.Errorf("%s, by its ID: %s; %s", kind, p.Summary, plantest.UnmetText(p))
 		}
 	}
@@ -117,7 +117,7 @@ func planLostService(t *testing.T, application, restore, only string) (p *plan.P
 
 func TestAPartialBackupRestoresNoOtherApplication(t *testing.T) {
 	for _, only := range []string{"service.shop", "service.*", "missing", "swarm"} {
-		if p, _ := planLostService(t, "blog", "", only); len(p.Steps) > 0 || !plantest.Says(p, diag.BackupPartial, "application.blog only") {
+		if p, _ := planLostService(t, "blog", "", only); len(p.Steps) > 0 || !plantest.Says(p, diag.BackupPartial, "only the data of application.blog") {
 			t.Errorf("-only=%s: %s; %s", only, p.Summary, plantest.UnmetText(p))
 		}
 	}

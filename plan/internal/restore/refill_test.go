@@ -99,7 +99,7 @@ func TestNestedDirectories(t *testing.T) {
 	if have, want := plantest.Brought(restore("directory.*")), "directory./srv/app on m1 replacing, directory.db on m1 replacing"; have != want {
 		t.Errorf("restored are %q, want %q", have, want)
 	}
-	if p := restore("directory./srv/app"); len(p.Steps) > 0 || len(p.Unmet) == 0 || !strings.Contains(p.Unmet[0].Reason, "directory.db lies in") {
+	if p := restore("directory./srv/app"); len(p.Steps) > 0 || len(p.Unmet) == 0 || !strings.Contains(p.Unmet[0].Reason, "directory.db is inside") {
 		t.Errorf("the inner directory is moved aside and not restored: %s, %+v", plantest.StepsOf(p), p.Unmet)
 	}
 }

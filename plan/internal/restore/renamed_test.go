@@ -56,14 +56,14 @@ func TestARestoreIntoAnotherPlaceStopsOnlyItsUsers(t *testing.T) {
 
 func TestARestoreIntoAnUnfitPlaceIsRefused(t *testing.T) {
 	for part, want := range map[string]string{
-		"volume.pgdata=db_pgdata":            "the same place",
-		"volume.pgdata=pgdata":               "the same place",
-		"volume.pgdata=alias":                "the same place",
+		"volume.pgdata=db_pgdata":            "the same location",
+		"volume.pgdata=pgdata":               "the same location",
+		"volume.pgdata=alias":                "the same location",
 		"volume.pgdata=sidecar":              "sidecar uses both",
 		"volume.pgdata=stage@w9":             "no node w9",
 		"volume.typo=stage":                  "does not hold volume.typo",
 		"directory.traefik=/etc/traefik/old": "is inside the other",
-		"directory.traefik=/srv/link":        "the same place",
+		"directory.traefik=/srv/link":        "the same location",
 		"directory.traefik=/srv/file":        "is a file",
 		"directory.traefik=/usr":             "belongs to the host",
 	} {

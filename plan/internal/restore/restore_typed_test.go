@@ -19,9 +19,9 @@ func TestRestoreThatCantBePlannedDoesNothing(t *testing.T) {
 	plantest.Keep(st, first, second)
 	cfg := plantest.LoadText(t, plantest.Ruled(3, plantest.AllRungs, ""))
 	for id, why := range map[string]string{
-		"20250307":       "o repository that could be read has backup 20250307",
+		"20250307":       "No readable repository has backup 20250307",
 		"LATEST":         "has backup LATEST",
-		"2025030":        `"2025030" fits 2 backups: ` + second.ID + " and " + first.ID,
+		"2025030":        `"2025030" matches 2 backups: ` + second.ID + " and " + first.ID,
 		first.ID + "-no": "has backup " + first.ID + "-no",
 	} {
 		p := plantest.Restoring(t, cfg, st, id, "")

@@ -72,8 +72,8 @@ func TestRollback(t *testing.T) {
 	}{
 		"all of it":        {steps: whole, says: "Scales the applications' services to 0 (shop_web and shop_worker)"},
 		"a pattern":        {only: "application.*", exclude: "application.blog", steps: whole, says: "back up shop, then roll it back"},
-		"the data stay":    {exclude: "volume.*", steps: "quiesce, " + image + specs + end, says: "not in the backup: volume.shop_files."},
-		"the image stays":  {exclude: "image.*", steps: "quiesce, " + volume + specs + end, says: "not in the backup: the image shop:1."},
+		"the data stay":    {exclude: "volume.*", steps: "quiesce, " + image + specs + end, says: "not in the backup): volume.shop_files."},
+		"the image stays":  {exclude: "image.*", steps: "quiesce, " + volume + specs + end, says: "not in the backup): the image shop:1."},
 		"specs alone":      {exclude: "image.* volume.*", steps: "quiesce, " + specs + end, says: "services to 0 (shop_web)."},
 		"an addition runs": {exclude: "service.shop_worker", steps: "quiesce, " + image + volume + "update-service, " + end},
 		"part of a name":   {only: "application.ho", says: "Did you mean application.shop?"},

@@ -141,7 +141,7 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 				w.backUp()
 				w.evict("w1")
 				plantest.Member(w.st, "w1").Availability = "drain"
-			}, unmet: diag.ServiceWaits, says: `availability = "active" into the block of w1`},
+			}, unmet: diag.ServiceWaits, says: `availability = "active" in node "w1"`},
 		"a run was interrupted between the tie and the drain": {
 			edit: func(w *team) {
 				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(plantest.IDOf("w1")))

@@ -92,7 +92,7 @@ func TestCutOver(t *testing.T) {
 		"an excluded volume": {config: strings.Replace(replaced, "applications {}", "applications {\n    exclude = [\"volume.notes\"]\n  }", 1),
 			steps: all, code: "RQ151", says: "does not include volume.notes"},
 		"no block for the applications": {config: plantest.Ruled(3, plantest.AllRungs, "") + newWorker, code: "RQ290", says: "applications {}"},
-		"no identity": {config: replaced, code: "RQ225", says: "has no identity here",
+		"no identity": {config: replaced, code: "RQ225", says: "has no identity on this machine",
 			edit: func(in *plan.Input) { in.Here.Known, in.Config.Repositories[0].Identity = true, "" }},
 		"no identity for the copy ahead": {config: replaced, steps: "archive-data w1, stop m2, archive m2, start m2, verify m2",
 			code: "RQ225", says: "can't be used: no such file", edit: func(in *plan.Input) {

@@ -116,7 +116,7 @@ func TestANewHostIsComparedWithTheOldOne(t *testing.T) {
 			diag.HostDiffers, "would listen on all"},
 		"a public address": {func(s *succession) {
 			s.next.Address, s.next.Addresses[0].Prefix = "203.0.113.7", "203.0.113.7/24"
-		}, diag.HostDiffers, "the public one 203.0.113.7"},
+		}, diag.HostDiffers, "the public address 203.0.113.7"},
 		"address pools": {func(s *succession) { s.old.Engine.AddressPools = `{"base": "10.8.0.0/16", "size": 24}` },
 			diag.HostDiffers, `"default-address-pools": [{"base": "10.8.0.0/16", "size": 24}]`},
 		"no record": {edit: func(s *succession) { s.old.Engine.DataRoot, s.next.Engine.DataRoot = "", remapped }},

@@ -47,11 +47,11 @@ func TestResumed(t *testing.T) {
 	}{
 		"all run":               {back, state.Application{Replicas: 1, Tasks: begins[:1]}, true, ""},
 		"one begins":            {back, state.Application{Replicas: 2, Tasks: begins}, false, "web runs 1 of 2 tasks"},
-		"no node for one":       {back, state.Application{Replicas: 2, Tasks: pending, Failure: "no suitable node (max replicas per node limit exceed)"}, true, "web runs 1 of 2 tasks: the swarm finds no suitable node (max replicas per node limit exceed)"},
-		"its node is down":      {state.ServiceScale{Name: "web", Home: "m2"}, state.Application{Replicas: 1, Tasks: pending[1:], Constraints: state.WithHome(nil, "m2"), Failure: "no suitable node"}, false, "web runs 0 of 1 tasks: it waits for m2, which is down"},
+		"no node for one":       {back, state.Application{Replicas: 2, Tasks: pending, Failure: "no suitable node (max replicas per node limit exceed)"}, true, "web runs 1 of 2 tasks: the swarm reports no suitable node (max replicas per node limit exceed)"},
+		"its node is down":      {state.ServiceScale{Name: "web", Home: "m2"}, state.Application{Replicas: 1, Tasks: pending[1:], Constraints: state.WithHome(nil, "m2"), Failure: "no suitable node"}, false, "web runs 0 of 1 tasks: it is waiting for m2, which is down"},
 		"one prepares and ends": {back, state.Application{Replicas: 1, Finished: true}, true, ""},
 		"an update stopped":     {back, state.Application{Replicas: 2, Tasks: begins, Update: "paused"}, true, "web runs 1 of 2 tasks"},
-		"at rest still":         {state.ServiceScale{Name: "web", Scale: "3"}, state.Application{}, false, "web runs 0 of 0 tasks: an interrupted run keeps it at 0"},
+		"at rest still":         {state.ServiceScale{Name: "web", Scale: "3"}, state.Application{}, false, "web runs 0 of 0 tasks: an interrupted run has left it at 0 replicas"},
 		"scaled up by a deploy": {state.ServiceScale{Name: "web", Scale: "3", ScaledBack: true}, state.Application{Replicas: 1, Tasks: begins[:1]}, true, ""},
 	} {
 		test.service.Name, test.service.Mode = "web", state.ModeReplicated

@@ -88,7 +88,7 @@ func TestConnectFailures(t *testing.T) {
 		{"unknown key", "No ED25519 host key is known for m1.example.com and you have requested strict checking.\r\nHost key verification failed.\r\n",
 			ErrHostKeyUnknown, diag.HostKeyUnknown, []string{"SHA256:thekey", "ssh -p 2222 -o StrictHostKeyChecking=ask root@m1.example.com true", "console"}},
 		{"changed key", "@    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     @\r\nOffending ED25519 key in /root/.ssh/known_hosts:3\r\nHost key for [m1.example.com]:2222 has changed and you have requested strict checking.\r\nHost key verification failed.\r\n",
-			ErrHostKeyChanged, diag.HostKeyChanged, []string{"alive", "SHA256:thekey", "ssh-keygen -f /root/.ssh/known_hosts -R '[m1.example.com]:2222'"}},
+			ErrHostKeyChanged, diag.HostKeyChanged, []string{"is up", "SHA256:thekey", "ssh-keygen -f /root/.ssh/known_hosts -R '[m1.example.com]:2222'"}},
 		{"key file", "Load key \"/k\": error in libcrypto\r\nroot@m1.example.com: Permission denied (publickey).", ErrAuth, diag.HostUnreachable, []string{`Load key "/k"`}},
 		{"auth", "root@m1.example.com: Permission denied (publickey,password).", ErrAuth, diag.HostUnreachable, []string{"refused the login", "ssh -p 2222 root@m1.example.com"}},
 	}
