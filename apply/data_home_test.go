@@ -236,7 +236,7 @@ func TestNoBackupEndsWellWithItsDatabaseDown(t *testing.T) {
 		t.Fatal("db was never scaled back: ", err)
 	}
 	var failed *apply.RunError
-	if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "db is down: it waits for m2, which is drained") {
+	if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "db is down: it is waiting for m2, which is drained") {
 		t.Errorf("db has no task since the backup, and the run ends with: %v\n%s", err, runtest.Texts(process, apply.Note))
 	}
 }

@@ -20,7 +20,7 @@ func TestStale(t *testing.T) {
 		set  func(*applytest.World)
 		says string
 	}{
-		{"the leader moved", func(w *applytest.World) { w.MakeLeader("m2") }, "m2 leads now"},
+		{"the leader moved", func(w *applytest.World) { w.MakeLeader("m2") }, "m2 is the leader now"},
 		{"another machine", func(w *applytest.World) { w.SetMachine("m2", "other") }, "has the machine other"},
 		{"a manager is lost", func(w *applytest.World) { w.SetEngine("m3", false) }, "Manager m3 can't be reached any more"},
 		{"autolock was switched", func(w *applytest.World) { w.Autolock = true }, "Auto-lock is on"},
