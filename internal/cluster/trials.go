@@ -49,7 +49,7 @@ func BesideOldManagers(addresses []string) string {
 	routes := lists.Map(addresses, func(address string) string {
 		return "ip route add unreachable " + state.HostOf(address)
 	})
-	return "To move from a server that is still running, declare its node too, " +
+	return "To move from a running server, declare its node too, " +
 		"list it in the new node's replaces attribute, and use requeen apply -cut-over. " +
 		"For a trial restore while it keeps running, first run on each new host: " + strings.Join(routes, "; ")
 }

@@ -64,7 +64,7 @@ func TestStatusIsNotJustFineWhileDataAreUnprotected(t *testing.T) {
 		st.Swarm.Applications[1].Failure = ""
 	})
 	text := shown(view.Screen{}, func(s view.Screen) { s.Status(r, false) })
-	if r.Verdict != status.Fine || !strings.Contains(text, "no problems found, but some application data are in no backup\n") {
+	if r.Verdict != status.Fine || !strings.Contains(text, "no problems found, but some application data is not backed up\n") {
 		t.Errorf("%s:\n%s", r.Verdict, text)
 	}
 }

@@ -15,7 +15,7 @@ func TestCompactHazards(t *testing.T) {
 	var b bytes.Buffer
 	view.Screen{Out: &b, Width: 60, Compact: true, Verbose: true}.Plan(reviewed(t, "force", "RQ120").Plan, "sha256:0")
 	text := b.String()
-	for _, want := range []string{"[RQ120]\n  The new cluster is made from the state of m2 alone.", "Warning: No other manager may fail meanwhile [RQ103]\n\n"} {
+	for _, want := range []string{"[RQ120]\n  The new cluster is made from the state of m2 alone.", "Warning: The swarm temporarily has no spare manager [RQ103]\n\n"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing:\n%s", want, text)
 		}

@@ -24,7 +24,7 @@ func TestNothing(t *testing.T) {
 	}
 	b.Reset()
 	s.Nothing(&plan.Plan{Unmet: []plan.Unmet{{Code: "RQ209", Goal: "a backup", Reason: "No leader.", Remedy: "Bring it back."}}})
-	if got := b.String(); !strings.HasPrefix(got, "Nothing was done: ") || !strings.Contains(got, "a backup [RQ209]") || !strings.Contains(got, "Bring it back.") {
+	if got := b.String(); !strings.HasPrefix(got, "Nothing was done: ") || !strings.Contains(got, "No leader [RQ209]\n  Not planned: a backup.\n  Bring it back.") {
 		t.Errorf("got %q", got)
 	}
 }
@@ -41,7 +41,7 @@ func TestNothingMoreThanWasLookedAt(t *testing.T) {
 		return plan.Unmet{Code: "RQ224", Node: node, Goal: node + " is a manager of the swarm", Reason: node + " can't be reached.", Remedy: "Bring " + node + " back."}
 	}
 	Screen{Out: &b}.Plan(&plan.Plan{Unmet: []plan.Unmet{goal("m2"), goal("m3")}}, "sha256:00")
-	if !strings.Contains(b.String(), "m2 can't be reached. The same is true for m3.\n") || strings.Count(b.String(), "RQ224") != 1 {
+	if !strings.Contains(b.String(), "m2 can't be reached [RQ224]\n  The same is true for m3.\n") || strings.Count(b.String(), "RQ224") != 1 {
 		t.Errorf("got %q", b.String())
 	}
 }

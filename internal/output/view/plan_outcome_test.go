@@ -24,8 +24,14 @@ func panelPlan(t *testing.T, name string) *plan.Plan {
 }
 
 func TestPlansUnderAPanel(t *testing.T) {
-	for name, most := range map[string]int{"rollback": 52, "recovery": 63} {
+	for name, most := range map[string]int{"rollback": 53, "recovery": 63} {
 		p := panelPlan(t, name)
+		// The files are from an earlier release, and only a code's current default remedy is left off the screen.
+		for i, h := range p.Hazards {
+			if strings.HasPrefix(h.Remedy, "Approve it, or ") {
+				p.Hazards[i].Remedy = diag.Remedy(h.Code)
+			}
+		}
 		p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.IdentityOnNode, Text: "The identity is here."})
 		text := planText(view.Screen{Width: 80}, p)
 		fits(t, name, text, 80)
@@ -48,7 +54,8 @@ func TestAnOutcomeHidesNoLoss(t *testing.T) {
 	p.Unmet = []plan.Unmet{{Code: diag.PartUnfit, Reason: "A port is taken."}}
 	text := unwrapped(planText(view.Screen{}, p))
 	for _, want := range []string{`"worker" stays stopped`, `"job" stays stopped`, "A side effect.",
-		"The copy is older. Use the newer one.", "A volume is lost [" + diag.NotAsItWas + "] Restore it.", "A port is taken."} {
+		"The copy is older. Use the newer one.", "A volume is lost [" + diag.NotAsItWas + "] Restore it.",
+		"A port is taken [" + diag.PartUnfit + "]"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in:\n%s", want, text)
 		}

@@ -60,7 +60,7 @@ func TestReviewNamesEveryManagerOnce(t *testing.T) {
 		t.Errorf("two managers may still run: %s", box)
 	}
 	for _, text := range []string{page(t, r), r.Markdown()} {
-		if strings.Contains(text, "m3 is a manager of the swarm") || !strings.Contains(text, "can't lose any. The same is true for m3.") && !strings.Contains(text, "can&#39;t lose any. The same is true for m3.") {
+		if strings.Contains(text, "m3 is a manager of the swarm") || !strings.Contains(text, "the loss of any. The same is true for m3.") {
 			t.Errorf("a goal stands there for each node: %s", text)
 		}
 	}
@@ -214,9 +214,9 @@ func TestMarkdownIsBounded(t *testing.T) {
 func boundedButWhole(t *testing.T, text string) {
 	t.Helper()
 	for _, want := range []string{"(5 steps, destructive)", "(10 steps, interrupts)", "It is gone with x.",
-		"500 steps, 10 interrupting, 5 destructive, 500 goals not reached", "requeen show -verbose FILE"} {
+		"500 steps, 10 interrupting, 5 destructive, 1 unsolved problem.", "requeen show -verbose FILE"} {
 		if !strings.Contains(text, want) {
-			t.Errorf("%q is missing", want)
+			t.Errorf("%q is missing:\n%s", want, text)
 		}
 	}
 }

@@ -52,7 +52,7 @@ func TestFiftyApplicationsAndTwentyRemovedStacksFitIn24Lines(t *testing.T) {
 		for i := range 20 {
 			name := fmt.Sprintf("preview-%d", i)
 			b.Changes = append(b.Changes, state.DataChange{Kind: state.SourceAbandoned, Source: "volume." + name,
-				Application: name, Before: b.ID, At: b.TakenAt.AddDate(0, 0, -i)})
+				Application: name, Before: b.ID, At: b.TakenAt.Add(-time.Duration(i) * time.Hour)})
 		}
 	})
 	for _, width := range []int{0, 80} {

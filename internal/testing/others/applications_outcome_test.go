@@ -68,7 +68,7 @@ func TestAServiceThatDoesNotStartFailsTheRecovery(t *testing.T) {
 	u := s.user("operator")
 	_, err := u.apply(wish{})
 	d := failureOf(t, s, err, diag.ServicesDown)
-	if !strings.Contains(d.Summary, "2 of 3 services run") || !strings.Contains(d.Detail, "Service web does not run: task: non-zero exit (1)") {
+	if !strings.Contains(d.Summary, "2 of 3 services are running") || !strings.Contains(d.Detail, "Service web does not run: task: non-zero exit (1)") {
 		t.Errorf("the failure says %q and %q", d.Summary, d.Detail)
 	}
 	// The others are not left without a backup for it.

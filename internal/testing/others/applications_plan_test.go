@@ -32,7 +32,7 @@ func TestWhatARecoveryForecasts(t *testing.T) {
 		edit       func(*state.State)
 	}{
 		{diag.ServiceAdapted, "node.hostname==new-w1 in place of node.hostname==w1", func(*state.State) {}},
-		{diag.OtherArchitecture, "is for linux/arm64, but w1 is linux/amd64", func(st *state.State) {
+		{diag.OtherArchitecture, "is built for linux/arm64, but w1 is linux/amd64", func(st *state.State) {
 			st.Host("m1").System = "linux/arm64"
 			backup(st).Source("image.db:1").Image.Platform = "linux/arm64"
 		}},
