@@ -59,7 +59,7 @@ func TestTheLanguageTakesWhatOpens(t *testing.T) {
 		cfg, found := schema.Load(dir, schema.Options{})
 		refused := false
 		for _, d := range found {
-			refused = refused || d.Summary == "Not a recipient" || d.Summary == "Post-quantum keys mixed with other keys"
+			refused = refused || d.Summary == "Invalid recipient" || d.Summary == "Post-quantum keys mixed with other keys"
 		}
 		if refused {
 			if _, err := ParseRecipients(list); err == nil {

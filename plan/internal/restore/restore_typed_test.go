@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/plantest"
 	"github.com/requeen/requeen/plan"
 )
@@ -45,13 +46,18 @@ func TestLostLabelsAreTold(t *testing.T) {
 		risk       plan.Risk
 		says       string
 	}{
-		"another one": {"disk", `{ zone = "a" }`, plan.Interrupts, "gets the label zone=a and loses disk=x. Tasks that need that label have to leave the node."},
-		"none":        {"disk", `{}`, plan.Interrupts, "gets no labels and loses disk=x. Tasks that need that label have to leave the node."},
-		"a value":     {"zone", `{ zone = "a" }`, plan.Interrupts, "gets the label zone=a and loses zone=x. Tasks that need that label have to leave the node."},
-		"one more":    {"disk", `{ zone = "a", disk = "x" }`, plan.Safe, "gets the labels disk=x zone=a."},
+		"another one":               {"disk", `{ zone = "a" }`, plan.Interrupts, "gets the label zone=a and loses disk=x. Tasks that need that label have to leave the node."},
+		"none":                      {"disk", `{}`, plan.Interrupts, "gets no labels and loses disk=x. Tasks that need that label have to leave the node."},
+		"a value":                   {"zone", `{ zone = "a" }`, plan.Interrupts, "gets the label zone=a and loses zone=x. Tasks that need that label have to leave the node."},
+		"one that no service needs": {"rack", `{}`, plan.Safe, "gets no labels and loses rack=x."},
+		"one more":                  {"disk", `{ zone = "a", disk = "x" }`, plan.Safe, "gets the labels disk=x zone=a."},
 	} {
 		st := plantest.Observed(3)
 		plantest.Member(st, "w1").Labels = map[string]string{c.have: "x"}
+		st.Swarm.Applications = []state.Application{
+			{Name: "db", Constraints: []string{"node.labels.disk==x"}},
+			{Name: "web", Constraints: []string{"node.labels.zone==x"}},
+		}
 		cfg := plantest.LoadText(t, strings.Replace(plantest.Config(3), `"worker"`, `"worker"`+"\n  labels = "+c.want, 1))
 		p := plantest.Built(t, cfg, st)
 		var found []plan.Step
