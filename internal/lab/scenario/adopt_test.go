@@ -42,8 +42,8 @@ docker swarm update --task-history-limit 5 --cert-expiry 2160h --snapshot-interv
 	if again := adopted("again"); again != text {
 		t.Errorf("a second init writes something else:\n%s\n%s", text, again)
 	}
-	s.refuses([]string{"There is a configuration already"}, "init", "-from", "ssh://root@m1", "-out", "adopted")
-	s.refuses([]string{"It is a worker, and only managers know the swarm"}, "init", "-from", "ssh://root@w1", "-out", "worker")
+	s.refuses([]string{"configuration", "already"}, "init", "-from", "ssh://root@m1", "-out", "adopted")
+	s.refuses([]string{"is a worker", "manager"}, "init", "-from", "ssh://root@w1", "-out", "worker")
 
 	cfg, ds := schema.Load(filepath.Join(s.dir, "adopted"), schema.Options{})
 	if len(ds) > 0 {

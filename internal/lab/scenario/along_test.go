@@ -3,6 +3,7 @@
 package scenario
 
 import (
+	"slices"
 	"strings"
 	"time"
 )
@@ -32,9 +33,10 @@ func (s *swarm) goesAlong() {
 		image=$(docker image ls -q | head -n 1)
 		docker run -d --name plain "$image" >/dev/null
 		docker run -d --name attached --network outside "$image" >/dev/null`)
-	plan := s.does("plan", "-out", "backup.plan").stdout
-	if !strings.Contains(strings.Join(strings.Fields(plan), " "), "2 containers outside the swarm end on "+node) {
-		s.t.Errorf("the containers are not told:\n%s", plan)
+	s.does("plan", "-out", "backup.plan")
+	warnsOfBoth := func(h hazard) bool { return h.Node == node && strings.Contains(h.Text, "2 containers outside") }
+	if hazards := s.readPlan("backup.plan").Hazards; !slices.ContainsFunc(hazards, warnsOfBoth) {
+		s.t.Errorf("the plan does not warn of the containers on %s: %+v", node, hazards)
 	}
 	s.does("apply", "backup.plan")
 	// The lab itself asks at the usual place, also after a later story has rebooted the node.

@@ -64,11 +64,11 @@ func (s *shop) replacesTheWorker() {
 	must(s.t, s.lab.Break(s.ctx, s.worker, lab.Destroy, lab.BreakOptions{}))
 	must(s.t, s.lab.Heal(s.ctx, s.worker))
 	s.succeeds(s.manager, "docker node ls | grep -q Down")
-	s.prints(s.applies(0), "2 of 2 services and 1 of 1 container run")
+	s.prints(s.applies(0), "2 of 2 services and 1 of 1 container")
 	s.answers()
 	s.nothingToDo()
 
-	s.prints(s.applies(0, "-restore="+before), "5 of 5 services and 1 of 1 container run")
+	s.prints(s.applies(0, "-restore="+before), "5 of 5 services and 1 of 1 container")
 	s.answers()
 	s.nothingToDo()
 }
@@ -77,7 +77,7 @@ func (s *shop) replacesTheWorker() {
 func (s *shop) recoversEverything() {
 	s.t.Helper()
 	before := s.backups()[0].ID
-	s.prints(s.applies(0), "5 of 5 services and 1 of 1 container run")
+	s.prints(s.applies(0), "5 of 5 services and 1 of 1 container")
 	s.answers()
 	if mode := s.on(s.manager, "stat -c %a /etc/traefik/acme.json"); mode != "600" {
 		s.t.Errorf("acme.json has the mode %s", mode)

@@ -112,7 +112,7 @@ func TestBreakIn(t *testing.T) {
 
 	// A saved plan remembers its time, and the backup that undoes it goes into the present.
 	s.prints(s.applies(0, asOf, "-restore="+kept[0].ID, "-only=application.notes"), "To undo the rollback")
-	s.refuses([]string{"nothing is to be restored"}, "apply", asOf)
+	s.refuses([]string{"nothing to restore"}, "apply", asOf)
 	remove := []string{"backup", "remove", "-auto-approve"}
 	for _, b := range s.backups() {
 		if b.Problem != nil {

@@ -5,8 +5,11 @@ package scenario
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/requeen/requeen/internal/state"
 )
 
 // databaseKind is one of the lab's databases. In its scripts for the node, $c is its container and $root the
@@ -65,8 +68,24 @@ var databaseKinds = []databaseKind{
 
 func (k databaseKind) words() string { return k.title + " of data_" + k.service }
 
+// wasCopied returns the note that a run prints with -verbose or -json once it has copied the database.
 func (k databaseKind) wasCopied(method string) string {
 	return fmt.Sprintf("%s in volume.data_%s was copied %s", k.words(), k.service, method)
+}
+
+// newestHasCopied expects the newest backup's manifest to record a method for the database of each service.
+func (s databases) newestHasCopied(methodByService map[string]string) {
+	s.t.Helper()
+	newest := s.manifest(s.backups()[0].ID)
+	for service, method := range methodByService {
+		hasMethod := func(db state.Database) bool { return strings.HasPrefix(db.MethodWords(), method) }
+		isSuchACopy := func(d state.BackupData) bool {
+			return d.ID() == "volume.data_"+service && slices.ContainsFunc(d.Databases, hasMethod)
+		}
+		if !slices.ContainsFunc(newest.Data, isSuchACopy) {
+			s.t.Errorf("backup %s has not copied %s %s: %+v", newest.ID, service, method, newest.Data)
+		}
+	}
 }
 
 // onNode returns a script for the node that has $c and $root.
@@ -106,11 +125,12 @@ func (s databases) comesBackWhole() {
 	}
 	s.startWriters()
 	before := kept()
-	acknowledged, r := s.backsUpUnderLoad()
+	acknowledged, _ := s.backsUpUnderLoad()
 	drill := s.does("backup", "drill", "-on", s.manager)
 	for _, k := range databaseKinds {
-		if s.prints(r, k.wasCopied(k.method)); k.title != "SQLite" {
-			s.prints(drill, k.words()+" has started")
+		s.newestHasCopied(map[string]string{k.service: k.method})
+		if k.title != "SQLite" {
+			s.prints(drill, k.words()+" started")
 		}
 		s.hasNoLeftovers(k)
 	}
@@ -144,7 +164,7 @@ func (s databases) survivesInterruptions(k databaseKind) {
 	s.on(s.worker, s.in(k.service, k.slows))
 	container := s.on(s.worker, k.onNode("echo $c"))
 	var output bytes.Buffer
-	killed := s.command(nil, "apply", "-auto-approve", "-backup")
+	killed := s.command(nil, "apply", "-auto-approve", "-backup", "-json") // text would hold the note back
 	killed.Stdout = &output
 	must(s.t, killed.Start())
 	s.on(s.worker, k.whileCopying(""))
@@ -201,7 +221,7 @@ func (s databases) meetsWrongPasswords() {
 			delete(acknowledged, k.service)
 			continue
 		}
-		s.prints(r, k.wasCopied("in a short pause"))
+		s.newestHasCopied(map[string]string{k.service: "in a short pause"})
 		restored = append(restored, "database.data_"+k.service)
 	}
 	s.applies(0, "-restore=latest", "-only="+strings.Join(restored, ","))

@@ -24,11 +24,16 @@ func TestDatabases(t *testing.T) {
 	s.initialises()
 
 	acknowledged, r := s.backsUpUnderLoad()
-	s.prints(r, "Copies PostgreSQL of data_postgres by pg_basebackup", "PostgreSQL of data_postgres in volume.data_postgres was copied by pg_basebackup",
-		"MariaDB of data_mariadb in volume.data_mariadb was copied by mariadb-backup", "Redis of data_redis in volume.data_redis was copied from a snapshot",
-		"Redis of data_queue in volume.data_queue was copied in a short pause", "SQLite of data_sqlite in volume.data_sqlite was copied in a short pause")
-	s.prints(s.does("backup", "drill", "-on", s.manager), "PostgreSQL of data_postgres has started", "MariaDB of data_mariadb has started",
-		"Redis of data_redis has started", "Redis of data_queue has started")
+	s.prints(r, "Copies PostgreSQL of data_postgres by pg_basebackup")
+	s.newestHasCopied(map[string]string{
+		"postgres": "by pg_basebackup",
+		"mariadb":  "by mariadb-backup",
+		"redis":    "from a snapshot",
+		"queue":    "in a short pause",
+		"sqlite":   "in a short pause",
+	})
+	s.prints(s.does("backup", "drill", "-on", s.manager), "PostgreSQL of data_postgres started", "MariaDB of data_mariadb started",
+		"Redis of data_redis started", "Redis of data_queue started")
 	s.prints(s.does("status", "-all"), "PostgreSQL of data_postgres: copied by pg_basebackup, last started in a drill", "SQLite of data_sqlite: copied in a short pause, last checked in a drill")
 	s.dumps(acknowledged)
 	if left := s.on(s.worker, "docker ps -aq --filter name=requeen; docker volume ls -q --filter dangling=true"); left != "" {
@@ -144,7 +149,8 @@ func (s databases) fallsBackWithoutALogin() {
 	s.on(s.worker, "sed -i '/replication/s/scram-sha-256/reject/' "+rules+" && "+s.in("postgres", "/sql 'select pg_reload_conf()'"))
 	s.startWriters()
 	acknowledged, r := s.backsUpUnderLoad()
-	s.prints(r, "PostgreSQL of data_postgres can't be copied by pg_basebackup", "rejects replication connection", "volume.data_postgres was copied in a short pause")
+	s.prints(r, "PostgreSQL of data_postgres can't be copied by pg_basebackup", "rejects replication connection")
+	s.newestHasCopied(map[string]string{"postgres": "in a short pause"})
 	s.applies(0, "-restore=latest", "-only=database.data_postgres")
 	s.holds(map[string]int{"postgres": acknowledged["postgres"]})
 	s.on(s.worker, "sed -i '/replication/s/reject/scram-sha-256/' "+rules+" && "+s.in("postgres", "/sql 'select pg_reload_conf()'"))

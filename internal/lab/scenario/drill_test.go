@@ -60,8 +60,8 @@ func (s *swarm) drills() {
 	s.edit(`from = "follower"`, "from = \"follower\"\n    consistency = \"live\"") // no task moves to w1
 	s.edit("  swarm {", "  drill {\n    every = \"7d\"\n    on    = \"w1\"\n  }\n\n  swarm {")
 	same := s.staysAsItIs()
-	if r := s.does("apply", "-auto-approve"); !hasText(r.stdout, "boot the backup on w1") {
-		s.t.Errorf("the plan does not say that the backup is booted")
+	if r := s.does("apply", "-auto-approve"); !hasText(r.stdout, "drill on w1") {
+		s.t.Errorf("the plan does not show the drill")
 	}
 	same("the first drill")
 	id := s.oneVerifiedBackup().ID

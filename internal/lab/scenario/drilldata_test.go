@@ -37,7 +37,7 @@ func (s *swarm) drillsData() {
 	same := s.staysAsItIs()
 
 	r := s.run("apply", "-auto-approve")
-	for _, words := range []string{"is suspect", "directory.books: the drill command ended with status", "the drill of directory.books wrote at its end"} {
+	for _, words := range []string{"is suspect", "directory.books: the drill command ended with status", "drill of directory.books ended with this output"} {
 		if !hasText(r.both(), words) {
 			s.t.Errorf("the run does not say %q", words)
 		}

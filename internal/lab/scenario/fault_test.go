@@ -199,7 +199,7 @@ func (s *swarm) leaderChanged() {
 	node := s.plannedNode("backup.plan")
 	must(s.t, s.lab.Lead(s.ctx, node))
 	s.allBack()
-	s.refuses([]string{"RQ403", node + " leads now"}, "apply", "backup.plan")
+	s.refuses([]string{"RQ403", node + " is the leader"}, "apply", "backup.plan")
 	s.nothingLeft()
 	s.backsUp()
 }

@@ -41,14 +41,15 @@ func TestFirstHour(t *testing.T) {
 	}
 	_, _ = <-messages, <-messages
 
-	s.prints(s.does("status"), "can be deleted from the server (the bucket keeps no versions)")
+	s.prints(s.does("status", "-all"), "can be deleted from the server (the bucket keeps no versions)")
 	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID) // else the night would find a fresh one
 	s.on("m1", startNight)
 	night := s.on("m1", "journalctl --sync; journalctl -o cat _TRANSPORT=stdout -u 'requeen-schedule-*'")
 	t.Log(night)
-	s.reportsByPhase(night, "the backup "+s.backups()[0].ID+" is in")
+	s.prints(result{stdout: night}, "Stored backup "+s.backups()[0].ID, "All steps are done")
+	s.hasNoVerboseLine(night)
 	isEvent := func(line string) bool { // each node may pause, and a busy machine may spoil a drill
-		return strings.Contains(line, "paused ") || strings.HasPrefix(line, "Drill of ")
+		return strings.Contains(strings.ToLower(line), "paused ") || strings.HasPrefix(line, "Drill of ")
 	}
 	if len(slices.DeleteFunc(strings.Split(night, "\n"), isEvent)) > 5 {
 		t.Error("an uneventful run has logged more than 5 lines")
@@ -60,8 +61,8 @@ func TestFirstHour(t *testing.T) {
 		t.Errorf("a good night has sent a message:\n%s", <-messages)
 	}
 	s.on("m1", "rm "+shopUploads+"/file-*0")
-	s.reportsByPhase(s.applies(0, "-restore=latest", "-only=volume.shop_uploads").stdout,
-		"Bring the applications back:\n  stopping", "restoring data\n", "shop: restored 1 volume\n", "waiting until the applications run")
+	restore := s.applies(0, "-restore=latest", "-only=volume.shop_uploads")
+	s.reportsSteps(restore.stdout, "scale .* to 0", "restore volume.shop_uploads", "wait for ")
 	must(t, s.lab.WaitPage(s.ctx, "m1", lab.ShopPort, lab.Shop{}.Page()))
 
 	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID)
@@ -94,23 +95,32 @@ func (s *shop) types(placeholders *strings.Replacer) {
 	out, err := shell.CombinedOutput()
 	s.t.Logf("%s", out)
 	must(s.t, err)
-	s.reportsByPhase(string(out), "Back up:\n  reading the data of notes and shop", "copying the swarm's state on m1\n  checking", "installing the schedule on m1",
-		"\nApply complete.")
+	s.reportsSteps(string(out), "read ", "copy the swarm state", "(install the binary|schedule backup)")
 }
 
-var verboseLine = regexp.MustCompile(`(?m)^\[\d+/\d+\].*|^ *…$|read and stored|no task is left`)
+// verboseLine matches what only -verbose prints: the start of a step, and the details that merely confirm it.
+var verboseLine = regexp.MustCompile(`(?m)^\[ *\d+/\d+\].* started$|Stored \d+ of \d+ sources|[Nn]o task is left`)
 
-// reportsByPhase checks the output of a successful run without -verbose.
-func (s *shop) reportsByPhase(out string, texts ...string) {
+func (s *shop) hasNoVerboseLine(out string) {
 	s.t.Helper()
-	for _, text := range append(texts, "all steps are done") {
-		if !strings.Contains(out, text) {
-			s.t.Errorf("the run does not print %q", text)
-		}
-	}
 	if line := verboseLine.FindString(out); line != "" {
 		s.t.Errorf("the run prints %q without -verbose", line)
 	}
+}
+
+// reportsSteps checks the output of a successful apply without -verbose. Each pattern has to match the action of a step
+// that is done.
+func (s *shop) reportsSteps(out string, actions ...string) {
+	s.t.Helper()
+	for _, action := range actions {
+		if !regexp.MustCompile(`(?m)^\[ *\d+/\d+\] .*  ` + action + `.* done in `).MatchString(out) {
+			s.t.Errorf("the run reports no step %q as done", action)
+		}
+	}
+	if !strings.Contains(out, "\nApply complete.") {
+		s.t.Error("the run does not end with its result")
+	}
+	s.hasNoVerboseLine(out)
 }
 
 // phoneAt starts a receiver at an address of this machine, and returns its port with the messages that arrive.

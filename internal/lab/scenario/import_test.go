@@ -73,9 +73,7 @@ func (s *swarm) imports(how string) {
 			s.t.Errorf("%ss: the swarm has %q, the restored one %q", kind, had, has)
 		}
 	}
-	if r := s.does("plan", "-detailed-exitcode"); !hasText(r.stdout, "Nothing to do") {
-		s.t.Errorf("after the restore the plan says:\n%s", r.stdout)
-	}
+	s.nothingToDo()
 	s.partOfAnImport(node.Name, names)
 }
 

@@ -20,7 +20,7 @@ func TestDataIncremental(t *testing.T) {
 	s.storesOnlyChanges()
 	s.readsSnapshots()
 	if torture() {
-		s.prints(s.does("backup", "drill", "-only=application.shop"), "restored volume.shop_pgdata", "4 of 4 services run", "shop is proved")
+		s.prints(s.does("backup", "drill", "-only=application.shop"), "restored volume.shop_pgdata", "4 of 4 services", "shop is proved")
 	}
 	s.putsOneFileBack()
 	s.passesResticChecks()

@@ -84,7 +84,7 @@ func (s *swarm) cutWhileCopied(node string) {
 	must(s.t, s.lab.Cut(s.ctx, node, lab.CutOperator))
 	run.goesOn()
 	s.eventually(3*time.Minute, "requeen to miss "+node, func() (bool, error) {
-		return len(run.ended) > 0 || hasText(run.says(), "no answer"), nil
+		return len(run.ended) > 0 || hasText(run.says(), "does not answer"), nil
 	})
 	must(s.t, s.lab.Heal(s.ctx, node))
 	s.t.Logf("the run that was cut ended with %v:\n%s", <-run.ended, run.says())

@@ -43,9 +43,7 @@ func (s *swarm) locally() {
 	if out := s.on(node, run+"backup drill 2>&1"); !strings.Contains(out, node) {
 		s.t.Errorf("backup drill on this machine says:\n%s", out)
 	}
-	if out := s.on(node, run+"plan -detailed-exitcode"); !strings.Contains(out, "Nothing to do") {
-		s.t.Errorf("the next plan is not empty:\n%s", out)
-	}
+	s.on(node, run+"plan -detailed-exitcode") // fails unless the plan is empty
 	s.allBack()
 	s.nothingLeft()
 }

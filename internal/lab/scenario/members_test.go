@@ -39,9 +39,9 @@ func TestMembers(t *testing.T) {
 
 	s.backsUpUnderLoad("kv_e1")
 	s.prints(s.does("status", "-if-lost"), "kv loses 1 of 3 members", "cache_west loses 1 of 2 members", "cache_other stops")
-	s.prints(s.applies(0, "-restore=latest", "-only=application.kv"), "3 members of etcd of kv serve")
+	s.prints(s.applies(0, "-restore=latest", "-only=application.kv"), "3 members of etcd of kv are working")
 	s.etcdServes()
-	s.prints(s.does("backup", "drill", "latest", "-only=application.cache"), "2 members of Redis of cache serve", "cache is proved: 100 keys")
+	s.prints(s.does("backup", "drill", "latest", "-only=application.cache"), "2 members of Redis of cache are working", "cache is proved: 100 keys")
 	s.replacesHostOfMaster()
 }
 
@@ -121,6 +121,10 @@ func (s members) hasKeys(node, service string, count int) {
 
 var pauseNote = regexp.MustCompile(`(?:kv_e\d|slots_etcd)\S* for [\d.]+ s`)
 
+// inconsistentCopyNote matches each way in which a run or status reports a copy that is not from one point in time.
+var inconsistentCopyNote = regexp.MustCompile(
+	`may be inconsistent|not a point-in-time copy|not copied at the same point in time|not from a single point in time`)
+
 // backsUpUnderLoad requires that no write fails, and that the copies of etcd's members are of one moment.
 func (s members) backsUpUnderLoad(service string) {
 	s.t.Helper()
@@ -130,7 +134,8 @@ func (s members) backsUpUnderLoad(service string) {
 	if failed := s.on("m1", inMember(service, "sh -c 'touch /tmp/end; cat /tmp/failed'")); failed != "" {
 		s.t.Errorf("writes have failed: %s", failed)
 	}
-	if pauses := pauseNote.FindAllStringSubmatch(oneLine(r.stdout), -1); len(pauses) != len(memberNodes) || hasText(r.both(), "not of one moment") {
+	pauses := pauseNote.FindAllString(oneLine(r.stdout), -1)
+	if len(pauses) != len(memberNodes) || inconsistentCopyNote.MatchString(oneLine(r.both())) {
 		s.t.Errorf("the members were not paused together: %v", pauses)
 	}
 }
@@ -142,9 +147,9 @@ func (s members) replacesHostOfMaster() {
 	must(s.t, s.lab.Break(s.ctx, "w2", lab.Destroy, lab.BreakOptions{}))
 	s.succeeds("m1", "docker node ls | grep -q Down")
 	must(s.t, s.lab.Heal(s.ctx, "w2"))
-	s.prints(s.does("plan"), "RQ155", "cache_west", "is in one store with cache_east", "add it again empty")
+	s.prints(s.does("plan"), "RQ155", "cache_west", "replicates with cache_east", "add it again empty")
 	apply := []string{"apply", "-auto-approve", "-approve=RQ155"}
-	if r := s.run(apply...); r.status != 1 || !strings.Contains(oneLine(r.both()), "could erase the keys of its living replica") {
+	if r := s.run(apply...); r.status != 1 || !strings.Contains(r.stderr, "RQ154") {
 		s.t.Fatalf("an old master returns: exit %d", r.status)
 	}
 	s.hasKeys("w1", "cache_west", 1000)
@@ -152,7 +157,7 @@ func (s members) replacesHostOfMaster() {
 	s.deploysRedis("west")
 	s.succeeds("w1", inMember("cache_west", "redis-cli role")+" | grep -x master")
 	s.on("m1", "docker service update --quiet --force kv_e1 && docker service update --quiet --force kv_e2") // a new leader knows nothing of the lost member's log
-	s.prints(s.does(apply...), "First a backup of cache_west, kv_e1 and kv_e2", "2 members of Redis of cache serve", "3 members of etcd of kv serve")
+	s.prints(s.does(apply...), "first, from cache_west, kv_e1 and kv_e2", "2 members of Redis of cache are working", "3 members of etcd of kv are working")
 	s.hasKeys("w2", "cache_east", 1000)
 	s.hasKeys("w1", "cache_west", 1000)
 	s.etcdServes()

@@ -116,7 +116,8 @@ func (h *postgresHost) backsUpByAPI() postgresBackup {
 
 func (h *postgresHost) hasNoAlarm(r result) {
 	h.t.Helper()
-	alarms := regexp.MustCompile(`paused|at risk|can't be copied|has shrunk|has lost|rewritten|new or empty|not of one moment|RQ191|RQ452`)
+	alarms := regexp.MustCompile(`[Pp]aused|at risk|can't be copied|has shrunk|has lost|rewritten|new or empty|RQ191|RQ452|` +
+		inconsistentCopyNote.String())
 	if alarm := alarms.FindString(oneLine(r.both())); alarm != "" || r.status != 0 {
 		h.t.Errorf("exit %d with the alarm %q:\n%s", r.status, alarm, r.both())
 	}

@@ -86,7 +86,7 @@ func (s *swarm) appliedTwice() {
 
 	s.loses(managerNames...)
 	engines := s.engines()
-	s.refuses([]string{"RQ403", "carried out already"}, apply...)
+	s.refuses([]string{"RQ403", "already applied"}, apply...)
 	s.refusesWithoutJournal(apply)
 	s.untouched("a plan that was carried out", engines)
 	p := s.recovers("restore", "") // a new plan, with an approval of its own

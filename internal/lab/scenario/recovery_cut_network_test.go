@@ -76,7 +76,7 @@ func (s *swarm) recoveryCutOff(c aCut, lost []string) {
 	must(s.t, s.lab.Heal(s.ctx, node))
 	switch {
 	case r.status == 0: // it outlasted the cut
-	case hasText(r.both(), "The swarm answers, without"):
+	case hasText(r.both(), "The swarm is back, but without"):
 		s.does("apply", "-auto-approve") // what the message says
 	default:
 		s.does("apply", "-digest", p.Digest, "recovery.plan")

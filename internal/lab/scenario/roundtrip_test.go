@@ -296,7 +296,7 @@ func (s *roundTrip) recovers(backedUp facts) {
 	s.does("backup", "get", "-config", "-out", "recovered", "-url", "file://"+s.repository(), "-identity", s.identity(), "-host", "m1=ssh://root@"+n.Address)
 	s.adopts("recovered/lab.rq.hcl")
 	r := s.applies(0)
-	s.prints(r, "Write hostname:")
+	s.prints(r, "hostname: '")
 	s.finishes(r)
 	s.has(s.restored(backedUp, nil))
 }

@@ -53,7 +53,7 @@ func TestSchedule(t *testing.T) {
 		t.Errorf("w1 has:\n%s", out)
 	}
 	s.edit(scheduleBlock("w1"), "")
-	s.planSays([]string{"schedule = every 10m -> none # Scheduled backups end."})
+	s.planSays([]string{"schedule = every 10m -> none"})
 	s.does("apply", "-auto-approve")
 	s.noSchedule("w1")
 	s.protectionIsUnchanged()

@@ -218,7 +218,7 @@ func (s *swarm) refusesShapes() {
 		return strings.TrimSpace(out) == "inactive", err
 	})
 	ports, q = s.shaping(joins("w2", "worker"))
-	if _, err := apply.Start(s.ctx, ports, q); !errors.As(err, &stale) || !strings.Contains(err.Error(), "holds state of the swarm") {
+	if _, err := apply.Start(s.ctx, ports, q); !errors.As(err, &stale) || !strings.Contains(err.Error(), "state of the swarm") {
 		s.t.Errorf("a host with another swarm's state: %v", err)
 	}
 	st, err := ports.Observer.Observe(s.ctx)
@@ -228,7 +228,7 @@ func (s *swarm) refusesShapes() {
 	leader := st.Host(s.leader())
 	shape := apply.Shape{Cluster: q.Plan.Cluster, SwarmID: q.Plan.SwarmID, Node: "w2", Role: "worker", Token: h.RunToken, Host: h,
 		Through: []apply.Manager{{Name: leader.Name, NodeID: leader.Engine.NodeID, MachineID: leader.MachineID, Address: leader.Address + ":2377"}}}
-	if err := ports.Shaper.JoinNode(s.ctx, shape); err == nil || !strings.Contains(err.Error(), "holds state of a swarm") {
+	if err := ports.Shaper.JoinNode(s.ctx, shape); err == nil || !strings.Contains(err.Error(), "already has swarm state") {
 		s.t.Errorf("the port alone: %v", err)
 	}
 	s.on("w2", "systemctl stop docker.socket docker; rm -r /var/lib/docker/swarm; systemctl reset-failed docker; systemctl start docker")

@@ -19,7 +19,7 @@ func testStatus(t *testing.T, s *swarm) {
 	s.says(2, "status", "is healthy: 3 of 3 managers up, quorum 2, 1 to spare", `Backup "state" is overdue`, "requeen apply")
 	s.does("apply", "-auto-approve")
 	s.allBack()
-	s.says(0, "status -all", "no problems found, but some application data are in no backup", "image.localhost/lab-web:1", "applications {}") // the identity is at hand: it was opened after it was stored
+	s.says(0, "status -all", "no problems found, but some application data is not backed up", "image.localhost/lab-web:1", "applications {}") // the identity is at hand: it was opened after it was stored
 	s.does("backup", "verify", "latest")
 
 	follower := "m3"

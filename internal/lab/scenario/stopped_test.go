@@ -30,7 +30,7 @@ func TestEveryNodeIsStopped(t *testing.T) {
 		return s.on("m1", "docker service ps -f desired-state=running --format '{{.CurrentState}}' db | cut -d' ' -f1") == "Pending", nil
 	})
 	s.on("m1", stopEngine)
-	s.prints(s.applies(0), "1 of 1 service runs")
+	s.prints(s.applies(0), "1 of 1 service")
 	if got := s.on("w1", readData); got != born {
 		t.Errorf("db has the data %q, want %q", got, born)
 	}

@@ -186,7 +186,7 @@ func (s *storage) runsEveryOperation() {
 		s.useKey(objectstore.OwnerKey)
 		s.readsLedger(tuesday, asOf)
 	case s.front != nil:
-		s.refuses([]string{"no versions"}, "backup", "list", asOf)
+		s.refuses([]string{"no object versions"}, "backup", "list", asOf)
 	}
 }
 
