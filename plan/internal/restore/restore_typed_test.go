@@ -54,9 +54,9 @@ func TestLostLabelsAreTold(t *testing.T) {
 	} {
 		st := plantest.Observed(3)
 		plantest.Member(st, "w1").Labels = map[string]string{c.have: "x"}
-		st.Swarm.Applications = []state.Application{
-			{Name: "db", Constraints: []string{"node.labels.disk==x"}},
-			{Name: "web", Constraints: []string{"node.labels.zone==x"}},
+		if c.risk == plan.Interrupts {
+			plantest.Member(st, "m1").Labels = map[string]string{c.have: "x"} // the service can move to m1
+			st.Swarm.Applications = []state.Application{{Name: "web", Constraints: []string{"node.labels." + c.have + "==x"}}}
 		}
 		cfg := plantest.LoadText(t, strings.Replace(plantest.Config(3), `"worker"`, `"worker"`+"\n  labels = "+c.want, 1))
 		p := plantest.Built(t, cfg, st)
@@ -67,7 +67,7 @@ func TestLostLabelsAreTold(t *testing.T) {
 			}
 		}
 		if len(found) != 1 || found[0].Risk != c.risk || !strings.HasSuffix(found[0].Reason, c.says) {
-			t.Errorf("%s: %+v", name, found)
+			t.Errorf("%s:\n%s", name, plantest.AllWords(p))
 		}
 	}
 }
