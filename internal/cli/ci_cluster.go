@@ -31,16 +31,19 @@ const ciLockTimeout = 30 * time.Minute
 type ciCluster struct {
 	parent        *app
 	mergeApproves bool
-	// journal ends with the job. No later job continues its run, so on a permanent runner it would fail status for good.
+	// journal is a journal directory that is deleted when the job ends. No later job resumes an interrupted run, so a
+	// journal that stayed on a permanent runner would make status fail forever.
 	journal  string
 	planFile string
-	approval operation.ApplyOptions // of the plan in planFile
+	approval operation.ApplyOptions // approves the plan in planFile
 }
 
-// planFileDigest is the last line of a plan. People would mistake it for the digest of a manual run.
+// planFileDigest matches the digest line that ends a plan. CI output omits that line, because users would mistake it
+// for the digest that approves a manual run.
 var planFileDigest = regexp.MustCompile(`(?m)^Digest: sha256:\w+\n`)
 
-// transcript keeps what is written to the job's log.
+// transcript is an io.Writer that copies a command's output to the job's log and keeps it in memory, without digest
+// lines.
 type transcript struct {
 	lock sync.Mutex
 	log  io.Writer
@@ -56,6 +59,7 @@ func (t *transcript) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
+// run calls command with a new app that never prompts, and returns the output, which it also writes to log.
 func (c *ciCluster) run(log io.Writer, command func(*app) error) ci.Result {
 	output := &transcript{log: log}
 	a := newAppWith(c.parent.Dependencies, strings.NewReader(""), output, output)
@@ -65,11 +69,13 @@ func (c *ciCluster) run(log io.Writer, command func(*app) error) ci.Result {
 	return ci.Result{Output: output.text.String(), Failed: status != diag.ExitOK}
 }
 
+// execute runs a requeen command line in this process, and returns the output, which it also writes to log.
 func (c *ciCluster) execute(ctx context.Context, log io.Writer, args ...string) ci.Result {
 	return c.run(log, func(a *app) error { return a.execute(ctx, newRootCommand(a), args) })
 }
 
-// Validate leaves the warnings to the plan, since validate also warns of the keys that the job replaces or lacks.
+// Validate runs requeen validate, and prints its output only if it fails. The warnings are left to the plan, because
+// validate also warns about keys that the job replaces or does not have.
 func (c *ciCluster) Validate(ctx context.Context) ci.Result {
 	result := c.execute(ctx, io.Discard, "validate")
 	if !result.Failed {
@@ -88,15 +94,18 @@ func (c *ciCluster) CheckFormat(ctx context.Context) ci.Result {
 	return result
 }
 
-// Check leaves the backups to status, since any new volume makes one due.
+// Check fails if the swarm has drifted from the configuration, or if requeen status fails. The drift check ignores due
+// backups and leaves them to status, because any new volume makes a backup due.
 func (c *ciCluster) Check(ctx context.Context) ci.Result {
 	drift := c.run(c.parent.Out, func(a *app) error {
-		return a.operations.Plan(ctx, operation.PlanOptions{RefreshOnly: true, DetailedExitCode: true, IgnoreDueBackups: true})
+		return a.operations.Plan(ctx, operation.PlanOptions{RefreshOnly: true, DetailedExitCode: true,
+			IgnoreDueBackups: true})
 	})
 	status := c.execute(ctx, c.parent.Out, "status", "-journal", c.journal)
 	return ci.Result{Failed: drift.Failed || status.Failed}
 }
 
+// Plan makes the plan for a request, and saves it for Apply and Judge. It returns a nil plan if none was saved.
 func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed review.Effects) (*ci.Plan, ci.Result) {
 	var planned *ci.Plan
 	result := c.run(c.parent.Out, func(a *app) error {
@@ -111,13 +120,18 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 		}
 		p, digest := saved.Plan, saved.Digest
 		c.approval = operation.ApplyOptions{Digest: digest, Approve: opts.Approve}
-		effects, page := review.Of(p), planning.NewReview(p, digest, "FILE", a.Chdir)
-		for _, accepted := range saved.Acceptances { // so a further loss during the review is not approved
+		effects := review.Of(p)
+		page := planning.NewReview(p, digest, "FILE", a.Chdir)
+		for _, accepted := range saved.Acceptances { // listed, so that the review does not approve a later loss
 			effects.Losses = append(effects.Losses, "accepts that "+accepted.Clause)
 		}
 		expected := p.ExpectedResult()
-		page.IsApprovedByReview, page.HowToApply = true, ci.HowToApply(request, effects, expected, c.mergeApproves)
-		planned = &ci.Plan{Effects: effects, Outcome: expected, Markdown: page.Markdown(), HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt}
+		page.IsApprovedByReview = true
+		page.HowToApply = ci.HowToApply(request, effects, expected, c.mergeApproves)
+		planned = &ci.Plan{
+			Effects: effects, Outcome: expected, Markdown: page.Markdown(),
+			HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt,
+		}
 		planned.OmitsConfiguration = !review.AppliesConfiguration(p)
 		planned.Inputs = inputFiles(a.Config())
 		if until := p.BegunUntil(); !until.IsZero() {
@@ -143,19 +157,23 @@ func inputFiles(cfg *schema.Config) []string {
 	return append(names, targets...)
 }
 
-// Apply leaves a cancellation to ApplyFile, which ends the run after its current step.
+// Apply applies the plan that Plan has saved. It detaches from the context's cancellation, because ApplyFile handles a
+// cancelled job by ending the run after its current step.
 func (c *ciCluster) Apply(ctx context.Context, reviewed review.Effects) ci.Result {
 	c.approval.Reviewed = &reviewed
 	return c.run(c.parent.Out, func(a *app) error {
-		return a.keepSummary(a.operations.ApplyFile(context.WithoutCancel(ctx), c.approval, observation.Knowledge{}, c.planFile))
+		return a.keepSummary(a.operations.ApplyFile(context.WithoutCancel(ctx), c.approval, observation.Knowledge{},
+			c.planFile))
 	})
 }
 
+// Judge checks the applications for the plan that Plan has saved, without running its steps.
 func (c *ciCluster) Judge(ctx context.Context) ci.Result {
 	return c.run(c.parent.Out, func(a *app) error { return a.keepSummary(a.operations.CheckFile(ctx, c.planFile)) })
 }
 
-// parseCIRequest accepts only the flags that say what to plan. Others could name files on the runner.
+// parseCIRequest parses the flags of a CI request. It accepts only the flags that select what to plan and approve,
+// because other flags could name files on the runner.
 func (a *app) parseCIRequest(request ci.Request) (opts operation.ApplyOptions, err error) {
 	cmd := new(cobra.Command)
 	requestFlags(cmd, &opts.Request, "")
@@ -169,7 +187,8 @@ func (a *app) parseCIRequest(request ci.Request) (opts operation.ApplyOptions, e
 		err = fmt.Errorf("%q is not a flag", cmd.Flags().Arg(0))
 	}
 	if err != nil {
-		return opts, diag.Diagnostic{Severity: diag.Error, Summary: "The request is not valid", Detail: singleDash(err.Error()),
+		return opts, diag.Diagnostic{Severity: diag.Error, Summary: "The request is not valid",
+			Detail: singleDash(err.Error()),
 			Remedy: "use only " + words.List(names)}
 	}
 	opts.Approve = approvedOf(opts.Approve)

@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/observation"
 )
 
-// applyMore is for the man page.
+// applyMore is the part of apply's help that only the man page and the command reference show.
 const applyMore = `Interrupted runs: run apply again to finish them. If the run has not replaced or destroyed
 anything yet, destructive steps need your approval again. If its plan has expired or
 something that it relies on has changed, requeen closes the run and plans again. The
@@ -68,7 +68,8 @@ restore does not fail because it postpones a backup or a change to a node.`,
   requeen apply -digest sha256:… reviewed.plan`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if opts.Approve = approvedOf(opts.Approve); opts.Digest != "" {
+			opts.Approve = approvedOf(opts.Approve)
+			if opts.Digest != "" {
 				opts.Digest = digestOf(opts.Digest)
 			}
 			var known observation.Knowledge
@@ -106,21 +107,24 @@ restore does not fail because it postpones a backup or a change to a node.`,
 			"RQ188:SOURCE (the copy of the data that a service now uses), RQ191:SOURCE (a suspect copy), "+
 			"RQ451:service.NAME or RQ451:container.NAME@NODE (not running as planned), "+
 			"RQ189 (vanished backups), RQ106 (a swarm that you emptied)")
-	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=apply-stream); needs FILE or -auto-approve")
+	cmd.Flags().BoolVar(&a.JSON, "json", false,
+		"print JSON lines (see requeen schema -for=apply-stream); needs FILE or -auto-approve")
 	a.questionsFlag(cmd)
 	return cmd
 }
 
-// digestOf takes a digest as people copy it: with the word before it, with blanks, in capitals, or without sha256.
+// digestOf converts a pasted digest to the form "sha256:HEX". It tolerates a "Digest:" prefix, quotes, whitespace,
+// upper case and a missing "sha256:".
 func digestOf(typed string) string {
 	text := strings.ToLower(strings.Trim(typed, " \t\r\n\"'`"))
 	text = strings.TrimSpace(strings.TrimPrefix(text, "digest:"))
 	return "sha256:" + strings.TrimPrefix(text, "sha256:")
 }
 
+// numbered matches an RQ code in any letter case, with or without its "RQ" prefix.
 var numbered = regexp.MustCompile(`(?i)^(rq)?\d+$`)
 
-// approvedOf takes the codes of -approve as explain does: rq121 and 121 are RQ121.
+// approvedOf returns the values of -approve with their codes in canonical form: rq121 and 121 both become RQ121.
 func approvedOf(typed []string) []string {
 	var list []string
 	for _, code := range typed {

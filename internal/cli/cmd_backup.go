@@ -19,6 +19,26 @@ To make a backup: requeen backup run NAME, or requeen apply. To restore one: req
 -restore=ID, then requeen apply -restore=ID. If you have lost the configuration itself:
 requeen backup get -config`,
 	}
-	cmd.AddCommand(newBackupRunCommand(a), newBackupListCommand(a), newBackupShowCommand(a), newBackupVerifyCommand(a), newBackupDrillCommand(a), newBackupGetCommand(a), newBackupPruneCommand(a), newBackupDiffCommand(a), newBackupKeygenCommand(a), newBackupCopyCommand(a), newBackupImportCommand(a), newBackupPinCommand(a), newBackupUnpinCommand(a), newBackupRemoveCommand(a), newBackupFindCommand(a), newBackupRowsCommand(a), newBackupFilesCommand(a), newBackupDumpCommand(a), newBackupPolicyCommand(a))
+	cmd.AddCommand(
+		newBackupRunCommand(a),
+		newBackupListCommand(a),
+		newBackupShowCommand(a),
+		newBackupVerifyCommand(a),
+		newBackupDrillCommand(a),
+		newBackupGetCommand(a),
+		newBackupPruneCommand(a),
+		newBackupDiffCommand(a),
+		newBackupKeygenCommand(a),
+		newBackupCopyCommand(a),
+		newBackupImportCommand(a),
+		newBackupPinCommand(a),
+		newBackupUnpinCommand(a),
+		newBackupRemoveCommand(a),
+		newBackupFindCommand(a),
+		newBackupRowsCommand(a),
+		newBackupFilesCommand(a),
+		newBackupDumpCommand(a),
+		newBackupPolicyCommand(a),
+	)
 	return cmd
 }

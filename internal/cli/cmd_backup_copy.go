@@ -22,7 +22,8 @@ does not accept it.
 
 You don't need this command for repositories that a backup block lists in copies: apply
 copies backups there automatically.`,
-		Example:           "  requeen backup copy -to nas latest\n  requeen backup copy -from offsite -to-url file:///media/stick/backups 20260301T031000Z-0a1b2c",
+		Example: `  requeen backup copy -to nas latest
+  requeen backup copy -from offsite -to-url file:///media/stick/backups 20260301T031000Z-0a1b2c`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -23,7 +23,9 @@ like a password or a key are never shown. The output only says that they differ.
 
 A backup of an auto-locked swarm needs its unlock key: the one stored with it, or
 cluster.unlock_key.`,
-		Example:           "  requeen backup diff 20260301T031000Z-0a1b2c latest\n  requeen backup diff latest live\n  requeen backup diff yesterday latest -in shop_uploads",
+		Example: `  requeen backup diff 20260301T031000Z-0a1b2c latest
+  requeen backup diff latest live
+  requeen backup diff yesterday latest -in shop_uploads`,
 		Args:              cobra.ExactArgs(2),
 		ValidArgsFunction: completeCompared,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -39,6 +41,6 @@ cluster.unlock_key.`,
 	return cmd
 }
 
-// completeCompared offers the newest backup and the living swarm.
+// completeCompared completes the arguments of backup diff with "latest" and "live".
 var completeCompared = cobra.FixedCompletions([]string{cobra.CompletionWithDesc("latest", "the newest backup"),
 	cobra.CompletionWithDesc("live", "the running swarm")}, cobra.ShellCompDirectiveNoFileComp)

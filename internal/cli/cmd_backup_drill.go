@@ -35,7 +35,9 @@ can check them.
 requeen status and requeen backup show report when the last test ran and how long it took.
 
 Exit status: 0 if everything started or was found; 1 if not, or if the test could not run.`,
-		Example:           "  requeen backup drill -only=application.shop\n  requeen backup drill 3d -only=application.wiki -keep\n  requeen backup drill -on w1",
+		Example: `  requeen backup drill -only=application.shop
+  requeen backup drill 3d -only=application.wiki -keep
+  requeen backup drill -on w1`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -45,8 +47,11 @@ Exit status: 0 if everything started or was found; 1 if not, or if the test coul
 	a.repositoryFlags(cmd)
 	a.jsonFlag(cmd)
 	a.journalFlag(cmd)
-	cmd.Flags().StringVar(&opts.On, "on", "", "run the test on `NODE` (default this machine; with -only, the node with the application's data)")
-	cmd.Flags().StringSliceVar(&opts.Only, "only", nil, "start these `APPLICATIONS` from the backup, as application.NAME (* is a wildcard)")
-	cmd.Flags().BoolVar(&opts.Keep, "keep", false, "with -only: leave a test copy running, with its ports on 127.0.0.1, until Ctrl-C")
+	cmd.Flags().StringVar(&opts.On, "on", "",
+		"run the test on `NODE` (default this machine; with -only, the node with the application's data)")
+	cmd.Flags().StringSliceVar(&opts.Only, "only", nil,
+		"start these `APPLICATIONS` from the backup, as application.NAME (* is a wildcard)")
+	cmd.Flags().BoolVar(&opts.Keep, "keep", false,
+		"with -only: leave a test copy running, with its ports on 127.0.0.1, until Ctrl-C")
 	return cmd
 }

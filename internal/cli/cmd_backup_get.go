@@ -64,7 +64,8 @@ To restore the swarm itself: requeen plan -restore=latest`,
 	cmd.Flags().StringVar(&opts.Out, "out", "", "write the files into the new or empty directory `DIR` (required)")
 	cmd.Flags().StringVar(&opts.URL, "url", "", "use the repository at `URL`; needs no configuration")
 	cmd.Flags().StringVar(&opts.Identity, "identity", "", "with -url: decrypt with the key (identity) in `FILE`")
-	cmd.Flags().StringArrayVar(&opts.VerifyKeys, "verify-key", nil, "with -url: only accept backups signed with the public key `KEY`; may be repeated")
+	cmd.Flags().StringArrayVar(&opts.VerifyKeys, "verify-key", nil,
+		"with -url: only accept backups signed with the public key `KEY`; may be repeated")
 	cmd.Flags().StringVar(&opts.Cluster, "cluster", "",
 		"with -url: the cluster `NAME`, if the repository has several clusters with the nodes given by -host")
 	cmd.Flags().StringArrayVar(&hosts, "host", nil,
@@ -73,25 +74,31 @@ To restore the swarm itself: requeen plan -restore=latest`,
 	return cmd
 }
 
+// checkGet returns an error if a required flag of backup get is missing, or if its flags conflict.
 func (a *app) checkGet(opts backup.GetOptions, config bool) error {
 	refuse := func(summary, detail, remedy string) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 	}
+	hasFlagThatNeedsURL := opts.Identity != "" || opts.Cluster != "" || len(opts.VerifyKeys) > 0
 	switch {
 	case !config:
-		return refuse("backup get needs -config", "It only gets configuration files. plan and apply restore the swarm itself.",
+		return refuse("backup get needs -config",
+			"It only gets configuration files. plan and apply restore the swarm itself.",
 			"add -config. To restore the swarm: requeen plan -restore=latest")
 	case opts.Out == "":
 		return refuse("-out is missing", "requeen needs a new or empty directory for the files.", "add -out DIR")
-	case opts.URL == "" && (opts.Identity != "" || opts.Cluster != "" || len(opts.VerifyKeys) > 0):
-		return refuse("-identity, -cluster and -verify-key need -url", "Without -url, requeen takes them from the configuration.", "add -url, or remove them")
+	case opts.URL == "" && hasFlagThatNeedsURL:
+		return refuse("-identity, -cluster and -verify-key need -url",
+			"Without -url, requeen takes them from the configuration.", "add -url, or remove them")
 	case opts.URL != "" && (a.Repository != "" || len(a.Inputs) > 0):
-		return refuse("-url can't be used with -repository, -var or -var-file", "With -url, requeen reads no configuration.", "remove them")
+		return refuse("-url can't be used with -repository, -var or -var-file",
+			"With -url, requeen reads no configuration.", "remove them")
 	}
 	return nil
 }
 
-// newHosts reads the values of -host.
+// newHosts parses all values of -host. It rejects duplicate nodes and addresses, and a node that is assigned to
+// another node which has no host either.
 func newHosts(values []string) ([]schema.NewHost, error) {
 	var hosts []schema.NewHost
 	for _, value := range values {
@@ -102,7 +109,8 @@ func newHosts(values []string) ([]schema.NewHost, error) {
 				Remedy: "write -host m1=ssh://root@10.0.0.21, or with a name: -host m1=ssh://root@new1,10.0.0.21"}
 		}
 		for _, other := range hosts {
-			if other.Node == h.Node || h.Address != "" && other.Address == h.Address {
+			hasSameAddress := h.Address != "" && other.Address == h.Address
+			if other.Node == h.Node || hasSameAddress {
 				return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-host names a node or an address twice",
 					Detail: fmt.Sprintf("It assigns %s to %s, and %s to %s. Nothing was done.", other.Node,
 						cmp.Or(other.Address, other.Successor), h.Node, cmp.Or(h.Address, h.Successor)),
@@ -113,7 +121,8 @@ func newHosts(values []string) ([]schema.NewHost, error) {
 		hosts = append(hosts, h)
 	}
 	for _, h := range hosts {
-		if slices.ContainsFunc(hosts, func(other schema.NewHost) bool { return other.Node == h.Successor && other.Successor != "" }) {
+		isSuccessorWithoutHost := func(other schema.NewHost) bool { return other.Node == h.Successor && other.Successor != "" }
+		if slices.ContainsFunc(hosts, isSuccessorWithoutHost) {
 			return nil, diag.Diagnostic{Severity: diag.Error,
 				Summary: "-host assigns a node to another node that has no host",
 				Detail: fmt.Sprintf("%s is assigned to %s, which is itself assigned to another node. "+
@@ -124,13 +133,14 @@ func newHosts(values []string) ([]schema.NewHost, error) {
 	return hosts, nil
 }
 
-// newHost reads NODE=TARGET[,ADDRESS] or NODE=NODE.
+// newHost parses one value of -host, which is NODE=TARGET[,ADDRESS] or NODE=NODE.
 func newHost(value string) (schema.NewHost, error) {
 	node, rest, hasNode := strings.Cut(value, "=")
 	if !hasNode || !schema.IsName(node) {
 		return schema.NewHost{}, errors.New("it does not begin with NODE=")
 	}
-	if _, err := netip.ParseAddr(rest); err != nil && rest != "local" && schema.IsName(rest) {
+	_, notAddress := netip.ParseAddr(rest)
+	if namesNode := notAddress != nil && rest != "local" && schema.IsName(rest); namesNode {
 		return schema.NewHost{Node: node, Successor: rest}, nil
 	}
 	target, address, _ := strings.Cut(rest, ",")

@@ -24,8 +24,10 @@ A copy of an auto-locked swarm needs the unlock key from the time when it was ma
 
 If the configuration has no repository, requeen creates one on this machine, with a new key,
 and writes it to imported.rq.hcl.`,
-		Example: "  requeen backup import swarm.tar.gz\n  ssh root@m1 tar cz -C /var/lib/docker swarm | requeen backup import -\n  requeen backup import -unlock-key key.txt -repository nas /mnt/old/m1",
-		Args:    cobra.ExactArgs(1),
+		Example: `  requeen backup import swarm.tar.gz
+  ssh root@m1 tar cz -C /var/lib/docker swarm | requeen backup import -
+  requeen backup import -unlock-key key.txt -repository nas /mnt/old/m1`,
+		Args: cobra.ExactArgs(1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return nil, cobra.ShellCompDirectiveDefault
 		},

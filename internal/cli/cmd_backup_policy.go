@@ -29,19 +29,23 @@ rule, and create a key with the policy. Export that key, check it with requeen v
 requeen explain protect-bucket
 
 Exit status: 0 if the text was printed; 1 after an error.`,
-		Example: "  requeen backup policy s3://backups/swarm > policy.json\n  requeen backup policy -expiry s3://backups/swarm > expiry.json",
-		Args:    cobra.ExactArgs(1),
+		Example: `  requeen backup policy s3://backups/swarm > policy.json
+  requeen backup policy -expiry s3://backups/swarm > expiry.json`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			refuse := func(summary, remedy string) error {
-				return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: "Nothing was printed.", Remedy: remedy}
+				return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: "Nothing was printed.",
+					Remedy: remedy}
 			}
 			u, problems := repourl.Parse(args[0])
+			namesOneUser := func(arn string) bool { return arn != "" && arn != "*" }
 			switch {
 			case !strings.HasPrefix(args[0], "s3://"):
-				return refuse("A policy needs the URL of an S3 bucket", "use the repository's url, such as: requeen backup policy s3://BUCKET/PATH")
+				return refuse("A policy needs the URL of an S3 bucket",
+					"use the repository's url, such as: requeen backup policy s3://BUCKET/PATH")
 			case len(problems) > 0:
 				return refuse(problems[0].Text, problems[0].Remedy)
-			case cmd.Flags().Changed("principal") && (principal == "" || principal == "*" || expiry):
+			case cmd.Flags().Changed("principal") && (!namesOneUser(principal) || expiry):
 				return refuse("-principal must name one user, and can't be used with -expiry",
 					"give the ARN of the server's key, without -expiry")
 			case len(readers) > 0 && principal == "", slices.Contains(readers, ""), slices.Contains(readers, "*"):
@@ -58,7 +62,9 @@ Exit status: 0 if the text was printed; 1 after an error.`,
 		},
 	}
 	cmd.Flags().BoolVar(&expiry, "expiry", false, "print the bucket's expiry rule")
-	cmd.Flags().StringVar(&principal, "principal", "", "print a bucket policy for the user `ARN` (default: a policy to attach to a user)")
-	cmd.Flags().StringArrayVar(&readers, "reader", nil, "with -principal: also let the user `ARN` read the backups; may be repeated")
+	cmd.Flags().StringVar(&principal, "principal", "",
+		"print a bucket policy for the user `ARN` (default: a policy to attach to a user)")
+	cmd.Flags().StringArrayVar(&readers, "reader", nil,
+		"with -principal: also let the user `ARN` read the backups; may be repeated")
 	return cmd
 }

@@ -25,8 +25,9 @@ must be reachable.
 
 Exit status: 0 if every copy of the backup was deleted; 1 after an error, if you do not
 confirm, or if a repository can't be reached.`,
-		Example: "  requeen backup remove 20250310T030001Z-5f0c9a\n  requeen backup remove -repository=offsite 20250310T030001Z-5f0c9a",
-		Args:    cobra.MinimumNArgs(1),
+		Example: `  requeen backup remove 20250310T030001Z-5f0c9a
+  requeen backup remove -repository=offsite 20250310T030001Z-5f0c9a`,
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, id := range args {
 				if err := a.backups.RemoveBackup(cmd.Context(), id, force); err != nil {

@@ -34,8 +34,10 @@ that a schedule works.
 
 Exit status: 0 if the backup was made or there is a recent one; 1 if not, if the backup is
 suspect, if copying it or deleting old ones failed, or if a service runs without its data.`,
-		Example: "  requeen backup run state\n  requeen backup run state -only=application.shop\n  requeen backup run state -fresh=3h -textfile=/var/lib/node-exporter/requeen.prom",
-		Args:    cobra.ExactArgs(1),
+		Example: `  requeen backup run state
+  requeen backup run state -only=application.shop
+  requeen backup run state -fresh=3h -textfile=/var/lib/node-exporter/requeen.prom`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Name = args[0]
 			if !cmd.Flags().Changed("wait") {
@@ -49,14 +51,17 @@ suspect, if copying it or deleting old ones failed, or if a service runs without
 	a.verboseFlag(cmd)
 	flags := cmd.Flags()
 	durationVar(flags, &opts.Fresh, "fresh", 0, "skip the backup if the newest verified backup is younger than this")
-	durationVar(flags, &opts.Wait, "wait", 0, "wait at most this long for another run; 0 tries once (default one hour, longer if other backups need more time)")
+	durationVar(flags, &opts.Wait, "wait", 0,
+		"wait at most this long for another run; 0 tries once (default one hour, longer if other backups need more time)")
 	flags.StringSliceVar(&opts.Only, "only", nil, "make a quick backup of only these `APPLICATIONS`, as application.NAME")
 	flags.StringVar(&opts.Textfile, "textfile", "", "afterwards, write metrics to `FILE`, like status -textfile")
 	flags.StringVar(&opts.On, "on", "", "for schedules: this machine is `NODE`")
 	flags.StringVar(&opts.Given, "given", "", "for schedules: read values of env() and -var, and signing keys, from `DIR`")
 	flags.StringSliceVar(&opts.Export, "export", nil, "for schedules: put these `NAMES` from -given into the environment")
 	flags.StringVar(&opts.Last, "last", "", "for schedules: write the result of the run to `FILE`")
-	flags.StringVar(&opts.After, "after", "", "for schedules: clean up after a run whose process `ENDED` (exited, killed, crashed or dumped), and make no backup")
+	flags.StringVar(&opts.After, "after", "",
+		"for schedules: clean up after a run whose process `ENDED` (exited, killed, crashed or dumped), "+
+			"and make no backup")
 	flags.BoolVar(&opts.Rehearse, "rehearse", false,
 		"for schedules: only run the preflight check of the repositories and logins")
 	return cmd

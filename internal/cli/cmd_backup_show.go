@@ -28,7 +28,8 @@ Secret values are shown only with -reveal. Join tokens and keys are never shown.
 	}
 	a.repositoryFlags(cmd)
 	a.jsonFlag(cmd)
-	cmd.Flags().BoolVar(&opts.Contents, "contents", true, "decrypt the backup and list the names in it, if the keys are available")
+	cmd.Flags().BoolVar(&opts.Contents, "contents", true,
+		"decrypt the backup and list the names in it, if the keys are available")
 	cmd.Flags().BoolVar(&opts.All, "all", false, "list every volume, directory, image and table, not only the largest")
 	cmd.Flags().BoolVar(&opts.Verbose, "verbose", false, "also show identifiers, raft positions, snapshots and hashes")
 	cmd.Flags().StringArrayVar(&opts.Reveal, "reveal", nil, "show the value of the secret `NAME`; may be repeated")

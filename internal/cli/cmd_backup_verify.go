@@ -47,7 +47,8 @@ A backup of an auto-locked swarm needs its unlock key: the one stored with it
 	a.repositoryFlags(cmd)
 	a.jsonFlag(cmd)
 	a.journalFlag(cmd)
-	cmd.Flags().StringVar(&level, "level", "", "check up to `LEVEL`: objects, raft, plan or boot (default raft, if the keys are available)")
+	cmd.Flags().StringVar(&level, "level", "",
+		"check up to `LEVEL`: objects, raft, plan or boot (default raft, if the keys are available)")
 	mayBe(cmd, "level", state.LevelObjects, state.LevelRaft, state.LevelPlan, state.LevelBoot)
 	cmd.Flags().StringVar(&on, "on", "", "with -level=boot: run the test on `NODE` (default this machine)")
 	cmd.Flags().BoolVar(&readAll, "read-all", false,

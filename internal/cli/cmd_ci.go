@@ -67,11 +67,15 @@ The job needs the file known_hosts beside the configuration, and these secrets:
 	}
 	cmd.Flags().StringVar(&approval, "approval", "review",
 		"the `ACTION` that approves a plan: review, or merge for a single maintainer")
-	cmd.Flags().BoolVar(&validateOnly, "validate-only", false, "only check the configuration and its format; needs no secret")
-	mayBe(cmd, "approval", cobra.CompletionWithDesc("review", "another person approves"), cobra.CompletionWithDesc("merge", "merging approves"))
+	cmd.Flags().BoolVar(&validateOnly, "validate-only", false,
+		"only check the configuration and its format; needs no secret")
+	mayBe(cmd, "approval", cobra.CompletionWithDesc("review", "another person approves"),
+		cobra.CompletionWithDesc("merge", "merging approves"))
 	return cmd
 }
 
+// runCI runs the current CI job. It removes the secrets from the environment, and keeps the keys in a private
+// directory until the job ends. Pull requests from forks and from Dependabot are only validated.
 func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) (err error) {
 	secrets, missingSecret := ci.ReadSecrets(a.Getenv)
 	for _, name := range ci.SecretVariables {
@@ -121,10 +125,12 @@ func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) 
 		return err
 	}
 	a.IdentityFile, a.Cancelled = keys.Identity, ctx.Done()
-	cluster.journal, cluster.planFile = filepath.Join(private.Dir(), "journal"), filepath.Join(private.Dir(), "requeen.plan")
+	cluster.journal = filepath.Join(private.Dir(), "journal")
+	cluster.planFile = filepath.Join(private.Dir(), "requeen.plan")
 	runner := ci.Runner{
-		Job: job, Forge: client, Cluster: cluster, Directory: directory, Files: os.DirFS("."), Secret: secrets.CommentSecret,
-		MergeApproves: cluster.mergeApproves, Request: a.Getenv(ci.RequestVariable), Digest: a.Getenv(ci.DigestVariable),
+		Job: job, Forge: client, Cluster: cluster, Directory: directory, Files: os.DirFS("."),
+		Secret: secrets.CommentSecret, MergeApproves: cluster.mergeApproves,
+		Request: a.Getenv(ci.RequestVariable), Digest: a.Getenv(ci.DigestVariable),
 		Log: a.Out, Now: a.Now, After: time.After,
 	}
 	return runner.Run(ctx)
@@ -141,7 +147,7 @@ func directoryWithin(workspace string) (string, error) {
 		return "", err
 	}
 	for parent := current; len(parent) > len(root); parent = filepath.Dir(parent) {
-		if _, err := os.Stat(filepath.Join(parent, ".git")); err == nil { // checked out into a subdirectory
+		if _, err := os.Stat(filepath.Join(parent, ".git")); err == nil { // the checkout is in a subdirectory
 			root = parent
 		}
 	}

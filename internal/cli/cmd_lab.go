@@ -6,7 +6,7 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// newLabCommand is `requeen lab`: a real, disposable swarm to try things on.
+// newLabCommand returns the command requeen lab, which manages a real, disposable swarm on this machine.
 func newLabCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lab",
@@ -16,12 +16,24 @@ with its own systemd, Docker engine, sshd, network namespace and address. It nee
 Debian 12, and does not change the machine's own Docker engine, interfaces, firewall rules
 or files.`,
 	}
-	cmd.AddCommand(newLabUpCommand(), newLabStatusCommand(), newLabSSHCommand(), newLabBreakCommand(), newLabHealCommand(),
-		newLabAddCommand(), newLabAppCommand(), newLabServerCommand(), newLabPanelCommand(), newLabSnapshotCommand(), newLabResetCommand(), newLabDownCommand())
+	cmd.AddCommand(
+		newLabUpCommand(),
+		newLabStatusCommand(),
+		newLabSSHCommand(),
+		newLabBreakCommand(),
+		newLabHealCommand(),
+		newLabAddCommand(),
+		newLabAppCommand(),
+		newLabServerCommand(),
+		newLabPanelCommand(),
+		newLabSnapshotCommand(),
+		newLabResetCommand(),
+		newLabDownCommand(),
+	)
 	return cmd
 }
 
-// labFlag is what other commands need to find a lab.
+// labFlag returns the " -name NAME" flag that a suggested command needs to select a lab, or "" for the default lab.
 func labFlag(name string) string {
 	if name == lab.DefaultName {
 		return ""
@@ -29,7 +41,8 @@ func labFlag(name string) string {
 	return " -name " + name
 }
 
-// onLab returns a RunE that first opens the lab. name is a flag's variable.
+// onLab returns a cobra RunE function that opens a lab and passes it to run. name points to the value of -name, which
+// is parsed later.
 func onLab(name *string, run func(*lab.Lab, *cobra.Command, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		l, err := lab.Open(*name)

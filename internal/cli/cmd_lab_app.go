@@ -46,7 +46,8 @@ The images are built once, from Debian's packages. Nothing is installed on this 
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "The shop answers at http://%s:%d/ after %.1f s.\n", front.Address, lab.ShopPort, time.Since(start).Seconds())
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "The shop answers at http://%s:%d/ after %.1f s.\n", front.Address,
+				lab.ShopPort, time.Since(start).Seconds())
 			return err
 		}),
 	}

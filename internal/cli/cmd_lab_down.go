@@ -25,8 +25,8 @@ those that no other lab uses.`,
 			if err != nil {
 				return err
 			}
-			for _, opts := range left {
-				say("not removed, because the lab did not create it: " + opts)
+			for _, path := range left {
+				say("not removed, because the lab did not create it: " + path)
 			}
 			if purge {
 				return lab.Purge(cmd.Context(), say)

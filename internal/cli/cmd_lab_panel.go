@@ -21,14 +21,16 @@ The proxy serves them on port 80 of m1, at /panel/, /wiki/ and /notes/.`,
 		Example: "  requeen lab up -managers 1 -workers 1\n  requeen lab panel",
 		Args:    cobra.NoArgs,
 		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
-			if err := l.DeployPanel(cmd.Context(), func(line string) { _, _ = fmt.Fprintln(cmd.ErrOrStderr(), line) }); err != nil {
+			printProgress := func(line string) { _, _ = fmt.Fprintln(cmd.ErrOrStderr(), line) }
+			if err := l.DeployPanel(cmd.Context(), printProgress); err != nil {
 				return err
 			}
 			node, err := l.Node(lab.ServerNode)
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "All sites answer through the proxy, the wiki at http://%s/wiki/.\n", node.Address)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(),
+				"All sites answer through the proxy, the wiki at http://%s/wiki/.\n", node.Address)
 			return err
 		}),
 	}

@@ -14,9 +14,10 @@ import (
 func newLabSSHCommand() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
-		Use:               "ssh NODE [COMMAND…]",
-		Short:             "Log in to a node of a lab, or run a command on it",
-		Long:              "Runs the system's ssh with the lab's keys, as root, or as the user in USER@NODE.\nEverything after NODE is the command.",
+		Use:   "ssh NODE [COMMAND…]",
+		Short: "Log in to a node of a lab, or run a command on it",
+		Long: `Runs the system's ssh with the lab's keys, as root, or as the user in USER@NODE.
+Everything after NODE is the command.`,
 		Annotations:       map[string]string{"passes-on": "true"},
 		Example:           "  requeen lab ssh m1\n  requeen lab ssh ops@m2 sudo systemctl status docker",
 		Args:              cobra.MinimumNArgs(1),

@@ -31,11 +31,13 @@ which nodes it is disconnected from.`,
 				e.SetIndent("", "  ")
 				return e.Encode(st)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "Lab %s in %s: %s, network %s, engine of %s\n\n", st.Name, st.Dir, st.Phase, st.Network, st.Suite)
+			fmt.Fprintf(cmd.OutOrStdout(), "Lab %s in %s: %s, network %s, engine of %s\n\n", st.Name, st.Dir, st.Phase,
+				st.Network, st.Suite)
 			w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 8, 2, ' ', 0)
 			fmt.Fprintln(w, "NODE\tROLE\tADDRESS\tRUNS\tENGINE\tSWARM\tBROKEN\tCUT OFF FROM\tERROR")
 			for _, n := range st.Nodes {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%t\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.Role, n.Address, n.Running, n.Engine, n.Swarm, n.Broken, strings.Join(n.Cut, ","), n.Error)
+				fmt.Fprintf(w, "%s\t%s\t%s\t%t\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.Role, n.Address, n.Running, n.Engine,
+					n.Swarm, n.Broken, strings.Join(n.Cut, ","), n.Error)
 			}
 			if err := w.Flush(); err != nil || len(st.Snapshots) == 0 {
 				return err

@@ -37,21 +37,26 @@ and makes no backup.
 Exit status: 0, even if there is no node to add; 1 after an error.`,
 		Example:           "  requeen node add\n  requeen node add w3 -ssh ops@203.0.113.7:2222",
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE:              func(cmd *cobra.Command, names []string) error { return a.addNodes(cmd.Context(), names, address) },
+		RunE: func(cmd *cobra.Command, names []string) error {
+			return a.addNodes(cmd.Context(), names, address)
+		},
 	}
 	a.varFlags(cmd)
 	a.lockTimeoutFlag(cmd)
 	a.journalFlag(cmd)
-	cmd.Flags().StringVar(&address, "ssh", "", "reach the node at `ADDRESS`, written as [USER@]HOST[:PORT]; for one node only")
+	cmd.Flags().StringVar(&address, "ssh", "",
+		"reach the node at `ADDRESS`, written as [USER@]HOST[:PORT]; for one node only")
 	return cmd
 }
 
+// addNodes implements requeen node add. names are hostnames or node IDs, and address is the value of -ssh, or "".
 func (a *app) addNodes(ctx context.Context, names []string, address string) error {
 	var target schema.Target
 	if address != "" {
 		var err error
 		if target, err = schema.ParseTarget(address); err != nil {
-			return diag.Diagnostic{Severity: diag.Error, Summary: "-ssh is not an address", Detail: fmt.Sprintf("%q: %s.", address, err), Remedy: "write it as -ssh ops@10.0.0.23"}
+			return diag.Diagnostic{Severity: diag.Error, Summary: "-ssh is not an address",
+				Detail: fmt.Sprintf("%q: %s.", address, err), Remedy: "write it as -ssh ops@10.0.0.23"}
 		}
 	}
 	files, err := a.nodeFiles(ctx, names, target)
@@ -65,7 +70,8 @@ func (a *app) addNodes(ctx context.Context, names []string, address string) erro
 	return a.keepSummary(a.schedule.AddNodes(ctx, files))
 }
 
-// nodeFiles observes the nodes that are to be added, and returns their blocks. target may be empty.
+// nodeFiles observes the nodes that are to be added, and returns a configuration file with a node block for each.
+// target is the parsed value of -ssh, and is the zero value without that flag.
 func (a *app) nodeFiles(ctx context.Context, names []string, target schema.Target) (files []schedule.NodeFile, err error) {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
@@ -89,7 +95,8 @@ func (a *app) nodeFiles(ctx context.Context, names []string, target schema.Targe
 			return nil, err
 		}
 		node := made.Config.Nodes[0]
-		text, err := schema.NodeSource(node, strings.TrimSpace("Written by requeen node add.\n"+made.Comments["node "+node.Name]))
+		text, err := schema.NodeSource(node,
+			strings.TrimSpace("Written by requeen node add.\n"+made.Comments["node "+node.Name]))
 		if err != nil {
 			return nil, err
 		}
@@ -99,18 +106,24 @@ func (a *app) nodeFiles(ctx context.Context, names []string, target schema.Targe
 	return files, nil
 }
 
-// chooseNodes returns the undeclared nodes with these hostnames or IDs, or without names all that are not down.
-func (a *app) chooseNodes(cfg *schema.Config, undeclared []*state.SwarmNode, names []string) (chosen []*state.SwarmNode, err error) {
+// chooseNodes returns the undeclared nodes whose hostnames or IDs are in names. If names is empty, it returns all
+// undeclared nodes that are not down.
+func (a *app) chooseNodes(
+	cfg *schema.Config, undeclared []*state.SwarmNode, names []string,
+) (chosen []*state.SwarmNode, err error) {
 	hostnames := make([]string, len(undeclared))
 	for i, n := range undeclared {
 		hostnames[i] = n.Hostname
-		// A node that has joined anew leaves an entry of the same hostname behind.
-		isReplaced := n.Down() && slices.ContainsFunc(undeclared, func(o *state.SwarmNode) bool { return o.Hostname == n.Hostname && !o.Down() })
+		// A node that has left and joined again leaves an old entry with the same hostname behind.
+		isLiveNamesake := func(o *state.SwarmNode) bool { return o.Hostname == n.Hostname && !o.Down() }
+		isReplaced := n.Down() && slices.ContainsFunc(undeclared, isLiveNamesake)
+		isNamed := slices.Contains(names, n.ID) || slices.Contains(names, n.Hostname) && !isReplaced
 		switch {
-		case slices.Contains(names, n.ID), slices.Contains(names, n.Hostname) && !isReplaced, len(names) == 0 && !n.Down():
+		case isNamed, len(names) == 0 && !n.Down():
 			chosen = append(chosen, n)
 		case len(names) == 0:
-			_, _ = fmt.Fprintf(a.Err, "%s is down, so it is not added. If it is gone for good: docker node rm %s\n", terminal.ShownText(n.Hostname), n.ID)
+			_, _ = fmt.Fprintf(a.Err, "%s is down, so it is not added. If it is gone for good: docker node rm %s\n",
+				terminal.ShownText(n.Hostname), n.ID)
 		}
 	}
 	for _, name := range names {
@@ -121,8 +134,10 @@ func (a *app) chooseNodes(cfg *schema.Config, undeclared []*state.SwarmNode, nam
 			if len(hostnames) > 0 {
 				detail = "Its undeclared nodes: " + words.List(hostnames) + "."
 			}
-			return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("The swarm has no undeclared node %q", name), Detail: detail + " Nothing was changed.",
-				Remedy: words.DidYouMean(name, hostnames, "let the host join with docker swarm join, then: requeen node add")}
+			return nil, diag.Diagnostic{Severity: diag.Error,
+				Summary: fmt.Sprintf("The swarm has no undeclared node %q", name), Detail: detail + " Nothing was changed.",
+				Remedy: words.DidYouMean(name, hostnames,
+					"let the host join with docker swarm join, then: requeen node add")}
 		case cfg.Node(name).Connection.None:
 			return nil, diag.Diagnostic{Severity: diag.Error,
 				Summary: name + " is already declared, but without a connection",
@@ -133,15 +148,19 @@ func (a *app) chooseNodes(cfg *schema.Config, undeclared []*state.SwarmNode, nam
 	return chosen, nil
 }
 
-// adoptNode logs in to a node, and makes its block.
-func (a *app) adoptNode(ctx context.Context, cfg *schema.Config, n state.SwarmNode, target schema.Target) (initialize.Adopted, error) {
+// adoptNode logs in to an undeclared swarm node, verifies that the host is that node, and returns its node block.
+func (a *app) adoptNode(
+	ctx context.Context, cfg *schema.Config, n state.SwarmNode, target schema.Target,
+) (initialize.Adopted, error) {
 	name, login := initialize.Name(cfg, n), initialize.Login(cfg, n)
 	if target.Host != "" {
 		login.SSH, login.Become = target, ""
 	}
 	refuse := func(code, why, remedy string) (initialize.Adopted, error) {
-		return initialize.Adopted{}, diag.Diagnostic{Severity: diag.Error, Code: code, Summary: "Can't add " + name, Detail: words.Sentence(why) + " Nothing was changed.",
-			Remedy: strings.TrimSpace(remedy + " To use another address or user: requeen node add " + n.Hostname + " -ssh USER@HOST")}
+		return initialize.Adopted{}, diag.Diagnostic{Severity: diag.Error, Code: code, Summary: "Can't add " + name,
+			Detail: words.Sentence(why) + " Nothing was changed.",
+			Remedy: strings.TrimSpace(remedy + " To use another address or user: requeen node add " +
+				n.Hostname + " -ssh USER@HOST")}
 	}
 	if login.SSH.Host == "" {
 		return refuse("", "The swarm does not know its address", "")

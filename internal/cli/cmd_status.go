@@ -11,7 +11,7 @@ import (
 
 func newStatusCommand(a *app) *cobra.Command {
 	opts := statuscommand.StatusOptions{Thresholds: status.Defaults()}
-	var diskFree int64 // MiB
+	var diskFree int64 // in MiB
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of the cluster and its backups",
@@ -41,12 +41,14 @@ checked, 2 problems.`,
 		"instead, show what would be lost with each node, each zone and all hosts; exits 0")
 	flags.BoolVar(&opts.Watch, "watch", false, "check repeatedly, until you press Ctrl-C")
 	flags.BoolVar(&opts.All, "all", false, "show every application, node, backup and source, even those without a problem")
-	flags.StringVar(&opts.Textfile, "textfile", "", "also write metrics to `FILE` (*.prom), for node_exporter's textfile collector")
+	flags.StringVar(&opts.Textfile, "textfile", "",
+		"also write metrics to `FILE` (*.prom), for node_exporter's textfile collector")
 	flags.StringVar(&opts.HTML, "html", "", "also write the overview to `FILE`, as one page without file names or secrets")
 	durationVar(flags, &opts.Interval, "interval", 5*time.Second, "time between two checks of -watch")
 	durationVar(flags, &t.OpenedAge, "opened-age", t.OpenedAge,
 		"report a problem if no backup was test-decrypted for this long")
-	durationVar(flags, &t.Certificate, "certificate", t.Certificate, "report certificates that expire within this time, or within a sixth of cert_expiry")
+	durationVar(flags, &t.Certificate, "certificate", t.Certificate,
+		"report certificates that expire within this time, or within a sixth of cert_expiry")
 	durationVar(flags, &t.ClockSkew, "clock-skew", t.ClockSkew, "report clocks that differ by more than this")
 	durationVar(flags, &t.LockAge, "lock-age", t.LockAge, "report repository locks that are older than this")
 	flags.Int64Var(&diskFree, "disk-free", t.DiskFree>>20, "report nodes with less free disk space, in MiB")

@@ -1,6 +1,6 @@
-// Package cli is the command line: commands, flags and help. What a command does is in package operation,
-// or in the package of its capability.
+// Package cli defines requeen's commands, flags and help. The packages below internal/command implement the commands.
 //
-// The file of a command has its name: cmd_backup_verify.go for requeen backup verify. flags_*.go have the flags
-// that several commands share, args*.go the checks of what was typed, and help_*.go make help and manual pages.
+// Each command is in a file that is named after it, such as cmd_backup_verify.go for requeen backup verify. The files
+// flags_*.go define shared flags, args*.go validate the command line, init_*.go support requeen init, and help_*.go
+// render the help and the man pages.
 package cli

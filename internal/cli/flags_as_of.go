@@ -8,8 +8,11 @@ import (
 
 // asOfFlags adds -as-of to the commands that read backups.
 func (a *app) asOfFlags(root *cobra.Command) {
-	for _, name := range []string{"plan", "apply", "status", "ui", "backup list", "backup show", "backup verify", "backup drill", "backup get",
-		"backup diff", "backup copy", "backup find", "backup rows", "backup files", "backup dump"} {
+	commands := []string{
+		"plan", "apply", "status", "ui", "backup list", "backup show", "backup verify", "backup drill", "backup get",
+		"backup diff", "backup copy", "backup find", "backup rows", "backup files", "backup dump",
+	}
+	for _, name := range commands {
 		cmd, _, _ := root.Find(strings.Fields(name))
 		cmd.Flags().StringVar(&a.AsOf, "as-of", "",
 			"read an S3 bucket as it was at `TIME`, or a NAS from its snapshot at this path; "+

@@ -11,7 +11,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// repositoryFlags is for the commands that work on repositories.
+// repositoryFlags adds -repository, -var and -var-file to a command that works on repositories.
 func (a *app) repositoryFlags(cmd *cobra.Command) {
 	a.varFlags(cmd)
 	cmd.Flags().StringVar(&a.Repository, "repository", "", "use only the repository `NAME`")
@@ -21,52 +21,57 @@ func (a *app) jsonFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON")
 }
 
-// timeoutFlag is for the commands that look at hosts.
+// timeoutFlag adds -timeout to a command that observes hosts.
 func (a *app) timeoutFlag(cmd *cobra.Command) {
-	durationVar(cmd.Flags(), &a.Timeout, "timeout", 0, "wait up to `DURATION` for slow hosts (default connection { timeout }, or 2m)")
+	durationVar(cmd.Flags(), &a.Timeout, "timeout", 0,
+		"wait up to `DURATION` for slow hosts (default connection { timeout }, or 2m)")
 }
 
-// journalFlag is for the commands that run a plan or look for a cut run.
+// journalFlag adds -journal to a command that runs a plan or looks for interrupted runs.
 func (a *app) journalFlag(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&a.Journal, "journal", "", "keep journals in `DIR` (default $XDG_STATE_HOME/requeen, or ~/.local/state/requeen)")
+	cmd.Flags().StringVar(&a.Journal, "journal", "",
+		"keep journals in `DIR` (default $XDG_STATE_HOME/requeen, or ~/.local/state/requeen)")
 }
 
-// lockFlag is for the commands that plan for the repositories' locks or take them.
+// lockFlag adds -lock to a command that takes the repositories' locks, or makes a plan that depends on them.
 func (a *app) lockFlag(cmd *cobra.Command) {
-	offFlag(cmd, &a.NoLock, "lock", "use the locks of the cluster and its repositories; -lock=false for a recovery without a repository")
+	offFlag(cmd, &a.NoLock, "lock",
+		"use the locks of the cluster and its repositories; -lock=false for a recovery without a repository")
 }
 
-// lockTimeoutFlag is for the commands that take the cluster's lock or a repository's.
+// lockTimeoutFlag adds -lock-timeout to a command that takes the lock of the cluster or of a repository.
 func (a *app) lockTimeoutFlag(cmd *cobra.Command) {
 	durationVar(cmd.Flags(), &a.LockTimeout, "lock-timeout", 0,
 		"if another run holds the lock, wait at most this long for it (default 0: fail immediately)")
 }
 
-// stateFlag is for the commands that plan; when says in front of it when it holds.
+// stateFlag adds -state to a command that makes a plan. when is a prefix for the flag's help text.
 func (a *app) stateFlag(cmd *cobra.Command, when string) {
 	cmd.Flags().StringVar(&a.State, "state", "", when+"plan from `FILE`, written by requeen observe; contact nothing")
 }
 
-// compactFlag is for the commands that show a plan.
+// compactFlag adds -compact-warnings to a command that shows a plan.
 func (a *app) compactFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.Compact, "compact-warnings", false, "show each warning in one line, unless it needs approval")
 }
 
-// verboseFlag is for the commands that show a plan.
+// verboseFlag adds -verbose to a command that shows a plan.
 func (a *app) verboseFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&a.Verbose, "verbose", false, "show each step of the plan with its reason and the quorum, each warning, and each step of a run")
+	cmd.Flags().BoolVar(&a.Verbose, "verbose", false,
+		"show each step of the plan with its reason and the quorum, each warning, and each step of a run")
 }
 
-// questionsFlag is for the commands that other tools ask questions in.
+// questionsFlag adds -input, which Terraform users expect for turning off prompts.
 func (a *app) questionsFlag(cmd *cobra.Command) {
 	offFlag(cmd, &a.NoInput, "input", "ask questions; with -input=false, fail instead of asking")
 }
 
-// offFlag adds a flag that is true by default. -name=false sets off.
+// offFlag adds a boolean flag that is true by default. -name=false sets *off to true.
 func offFlag(cmd *cobra.Command, off *bool, name, usage string) {
 	cmd.Flags().VarPF(negatedBool{off}, name, "", usage).NoOptDefVal = "true"
 }
 
+// negatedBool is a pflag.Value that stores the opposite of a boolean flag's value.
 type negatedBool struct{ off *bool }
 
 func (b negatedBool) String() string { return strconv.FormatBool(!*b.off) }
@@ -78,9 +83,8 @@ func (b negatedBool) Set(text string) error {
 	return err
 }
 
-// noColorFlag is -no-color. It sets the variable that says the same, where it is
-// read: so it holds for a message about the rest of the command line too, and for
-// the programs that are started.
+// noColorFlag is the pflag.Value of -no-color. It sets NO_COLOR as soon as the flag is parsed, so that the flag also
+// applies to errors about the rest of the command line, and to child processes.
 type noColorFlag struct{}
 
 func (noColorFlag) String() string { return "false" }
@@ -94,16 +98,17 @@ func (noColorFlag) Set(text string) error {
 	return os.Setenv("NO_COLOR", "1")
 }
 
-// durationFlag takes what a configuration takes, days and weeks too.
+// durationFlag is a pflag.Value for durations. Like the configuration language, it also accepts days and weeks.
 type durationFlag struct{ of *time.Duration }
 
+// durationVar adds a duration flag that also accepts days and weeks.
 func durationVar(flags *pflag.FlagSet, of *time.Duration, name string, standard time.Duration, usage string) {
 	*of = standard
 	flags.Var(durationFlag{of}, name, usage)
 }
 
 func (d durationFlag) Set(text string) error {
-	v, err := time.ParseDuration(text) // 0 too, which no configuration takes
+	v, err := time.ParseDuration(text) // tried first, because schema.ParseDuration rejects 0
 	if err != nil {
 		v, err = schema.ParseDuration(text)
 	}
@@ -120,5 +125,5 @@ func (d durationFlag) String() string {
 	return d.of.String()
 }
 
-// Type makes the help write DURATION.
+// Type returns "duration", which the help shows as the placeholder DURATION.
 func (durationFlag) Type() string { return "duration" }

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,7 +15,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// preparePipeline returns nil without -ci.
+// preparePipeline prepares the CI files that -ci or -ci-archive ask for. It returns nil if neither flag is set.
 func (f initFlags) preparePipeline(ctx context.Context) (*pipeline.Setup, error) {
 	if f.ci == "" && f.ciArchive == "" {
 		return nil, nil
@@ -24,18 +25,20 @@ func (f initFlags) preparePipeline(ctx context.Context) (*pipeline.Setup, error)
 
 // checkCompleteForCI refuses to set up CI for a configuration that init would leave incomplete.
 func (f initFlags) checkCompleteForCI() error {
-	if f.ci == "" || f.repository != "" && len(f.recipients) > 0 {
+	isComplete := f.repository != "" && len(f.recipients) > 0
+	if f.ci == "" || isComplete {
 		return nil
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: "-ci needs a repository and a key for the backups",
-		Detail: "The workflow's secrets depend on them. Nothing was written.", Remedy: "add -repository URL -new-identity FILE"}
+		Detail: "The workflow's secrets depend on them. Nothing was written.",
+		Remedy: "add -repository URL -new-identity FILE"}
 }
 
-// initPipelineOnly is init -ci for an existing configuration.
+// initPipelineOnly implements init -ci in a directory that already has a configuration. It writes only the CI files.
 func (a *app) initPipelineOnly(ctx context.Context, cmd *cobra.Command, f initFlags) error {
 	var unused []string
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-		if flag.Changed && flag.Name != "out" && flag.Name != "ci" && flag.Name != "ci-archive" {
+		if flag.Changed && !slices.Contains([]string{"out", "ci", "ci-archive"}, flag.Name) {
 			unused = append(unused, "-"+flag.Name)
 		}
 	})
@@ -58,6 +61,7 @@ func (a *app) initPipelineOnly(ctx context.Context, cmd *cobra.Command, f initFl
 	return nil
 }
 
+// writePipeline writes the CI files for the configuration in dir, and prints their names.
 func (a *app) writePipeline(ctx context.Context, setup *pipeline.Setup, dir string) (*pipeline.Result, error) {
 	cfg, ds := schema.Load(dir, schema.Options{Environ: a.Environ()})
 	if ds.HasErrors() {
@@ -75,6 +79,7 @@ func (a *app) writePipeline(ctx context.Context, setup *pipeline.Setup, dir stri
 	return &result, err
 }
 
+// printPipelineSteps prints what the user must still do to set up CI, as a list whose numbers start at first.
 func (a *app) printPipelineSteps(result *pipeline.Result, first int) {
 	for i, step := range result.Steps {
 		_, _ = fmt.Fprintf(a.Out, "%3d. %s\n", first+i, strings.ReplaceAll(step, "\n", "\n     "))

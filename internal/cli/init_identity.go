@@ -8,12 +8,13 @@ import (
 	"github.com/requeen/requeen/internal/repository/encryption"
 )
 
-// findRecipients completes the recipients from the identity. For -new-identity it makes one, and returns the
-// text of its file, which is written once nothing else can fail.
+// findRecipients fills in f.recipients from the identity. For -new-identity it generates an identity, and returns the
+// contents of its file, which the caller writes once nothing else can fail. Otherwise it returns "".
 func (f *initFlags) findRecipients() (newKey string, err error) {
 	if f.newIdentity == "" {
 		if f.identity != "" && len(f.recipients) == 0 {
-			f.recipients, _ = encryption.PublicKeys(f.identity) // it may lie on another machine: then they are left to fill in
+			// The identity file may be on another machine. The user then has to fill in the recipients.
+			f.recipients, _ = encryption.PublicKeys(f.identity)
 		}
 		return "", nil
 	}
@@ -23,7 +24,8 @@ func (f *initFlags) findRecipients() (newKey string, err error) {
 	}
 	if _, err := os.Lstat(f.newIdentity); err == nil {
 		return "", diag.Diagnostic{Severity: diag.Error, Summary: "The file given by -new-identity already exists",
-			Detail: fmt.Sprintf("%s may be the key to your backups, so requeen does not overwrite it. Nothing was done.", f.newIdentity),
+			Detail: fmt.Sprintf("%s may be the key to your backups, so requeen does not overwrite it. "+
+				"Nothing was done.", f.newIdentity),
 			Remedy: "to use that key: -identity " + f.newIdentity}
 	}
 	text, recipient, err := newIdentityFile()

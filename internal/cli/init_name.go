@@ -17,31 +17,35 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// genericName is the cluster's name until init has chosen one.
+// genericName is the placeholder for the cluster's name until init has chosen one, and the fallback if it finds none.
 const genericName = "swarm"
 
-// nameLookupTime bounds the search for the swarm's backups.
+// nameLookupTime limits how long init searches the repository for the swarm's existing backups.
 const nameLookupTime = time.Minute
 
-// nameCluster chooses the name of a cluster for which there is no -name.
+// nameCluster sets in.Name when init runs without -name, and tells the user if the name is new.
 func (a *app) nameCluster(ctx context.Context, in *initialize.Input) {
 	ctx, cancel := context.WithTimeout(ctx, nameLookupTime)
 	defer cancel()
-	stored, _ := backup.StoredClusters(ctx, cmp.Or(in.Repository, initialize.DefaultRepository), "") // adoptWithRepository reports a failure
+	// The error is ignored here, because adoptWithRepository reports an unusable repository.
+	stored, _ := backup.StoredClusters(ctx, cmp.Or(in.Repository, initialize.DefaultRepository), "")
 	in.Name, in.IsUnused = clusterName(*in, initialize.Config(*in).Config.Cluster.ID, stored)
 	if !in.IsUnused {
 		return
 	}
-	_, _ = fmt.Fprintf(a.Err, "The cluster gets the new name %s, from the manager's hostname and four random characters that keep\n"+
-		"its backups apart from other clusters'. To choose a name, or to continue earlier backups, delete the\n"+
-		"configuration before the first apply, and run init again with -name NAME.\n", in.Name)
+	_, _ = fmt.Fprintf(a.Err,
+		"The cluster gets the new name %s, from the manager's hostname and four random characters that keep\n"+
+			"its backups apart from other clusters'. To choose a name, or to continue earlier backups, delete the\n"+
+			"configuration before the first apply, and run init again with -name NAME.\n", in.Name)
 	if len(stored) > 0 {
-		_, _ = fmt.Fprintf(a.Err, "The repository also holds %s.\n", words.Few(lists.Map(stored, backup.StoredCluster.String), 5))
+		_, _ = fmt.Fprintf(a.Err, "The repository also holds %s.\n",
+			words.Few(lists.Map(stored, backup.StoredCluster.String), 5))
 	}
 }
 
-// clusterName returns the name that the swarm's backups or its schedule have, or else a new one. A new name has a
-// random part: rented servers share hostnames, and retention must meet no backups on a disk that is mounted later.
+// clusterName returns the cluster name that the swarm's backups or its installed schedule use, or else a new name. A
+// new name has a random suffix for two reasons: rented servers often share hostnames, and retention must not prune
+// another cluster's backups on a disk that is mounted later.
 func clusterName(in initialize.Input, swarmID string, stored []backup.StoredCluster) (name string, isNew bool) {
 	for _, c := range stored {
 		if swarmID != "" && c.Newest.SwarmID == swarmID {
@@ -50,12 +54,14 @@ func clusterName(in initialize.Input, swarmID string, stored []backup.StoredClus
 	}
 	for _, id := range slices.Sorted(maps.Keys(in.Hosts)) {
 		for _, s := range in.Hosts[id].Schedules {
-			if !slices.ContainsFunc(stored, func(c backup.StoredCluster) bool { return c.Name == s.Cluster && c.Newest.ID != "" }) {
+			hasBackupsUnderName := func(c backup.StoredCluster) bool { return c.Name == s.Cluster && c.Newest.ID != "" }
+			if !slices.ContainsFunc(stored, hasBackupsUnderName) {
 				return s.Cluster, false
 			}
 		}
 	}
-	if in.ForRecovery && len(stored) == 0 { // hosts know an interrupted recovery by its cluster, so a second init has to agree
+	// Hosts record an interrupted recovery under the cluster's name, so a second init must choose the same name.
+	if in.ForRecovery && len(stored) == 0 {
 		return genericName, false
 	}
 	name, _, _ = strings.Cut(in.Hosts[in.FromID].Hostname, ".")

@@ -17,7 +17,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// nightFlags are the flags of init for backups that nobody watches.
+// nightFlags holds the flags of init that set up scheduled backups and their notifications.
 type nightFlags struct{ schedule, scheduleOn, notify, heartbeat string }
 
 func (f *nightFlags) add(cmd *cobra.Command) {
@@ -34,7 +34,8 @@ func (f *nightFlags) add(cmd *cobra.Command) {
 func (f nightFlags) plannedSchedule(repository string) (*schema.Schedule, error) {
 	if f.schedule == "" {
 		if f.scheduleOn != "" {
-			return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-schedule-on needs -schedule", Detail: "Nothing was done.", Remedy: "add -schedule 03:10"}
+			return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-schedule-on needs -schedule",
+				Detail: "Nothing was done.", Remedy: "add -schedule 03:10"}
 		}
 		return nil, nil
 	}
@@ -58,14 +59,16 @@ func (f nightFlags) plannedSchedule(repository string) (*schema.Schedule, error)
 		Remedy: `use -schedule hourly, -schedule 03:10, -schedule "Sun 03:10" or -schedule 6h`}
 }
 
-// credentialVariables returns the variables that are set here and that a schedule needs for a repository.
+// credentialVariables returns the sorted names of the environment variables that hold a repository's credentials and
+// are set on this machine. It returns nil for temporary AWS credentials.
 func credentialVariables(repository string) []string {
 	if strings.HasPrefix(repository, "s3:") && os.Getenv("AWS_SESSION_TOKEN") != "" {
-		return nil // with a token they expire, some night after the rehearsal
+		return nil // temporary credentials would pass the preflight check, and then expire
 	}
 	names := slices.Concat(pipeline.StorageVariables(repository))
 	slices.Sort(names)
-	if names = slices.DeleteFunc(names, func(name string) bool { return os.Getenv(name) == "" }); len(names) == 0 {
+	names = slices.DeleteFunc(names, func(name string) bool { return os.Getenv(name) == "" })
+	if len(names) == 0 {
 		return nil
 	}
 	return names
@@ -73,9 +76,13 @@ func credentialVariables(repository string) []string {
 
 var isVariableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`).MatchString
 
-// checkVariables refuses a URL in the place of a variable's name, without showing it.
+// checkVariables returns an error if -notify or -heartbeat is not the name of an environment variable. The error omits
+// the value, which may be a secret URL.
 func (f nightFlags) checkVariables() error {
-	for _, given := range []struct{ flag, value, example string }{{"-notify", f.notify, "ALERT_URL"}, {"-heartbeat", f.heartbeat, "HEARTBEAT_URL"}} {
+	for _, given := range []struct{ flag, value, example string }{
+		{"-notify", f.notify, "ALERT_URL"},
+		{"-heartbeat", f.heartbeat, "HEARTBEAT_URL"},
+	} {
 		if given.value != "" && !isVariableName(given.value) {
 			return diag.Diagnostic{Severity: diag.Error, Summary: given.flag + " takes the name of an environment variable",
 				Detail: "The URL is a secret, so it is not written into the configuration. Nothing was done.",
@@ -85,18 +92,20 @@ func (f nightFlags) checkVariables() error {
 	return nil
 }
 
-// complete adds the flags to what the survey has found.
+// complete copies the schedule and the notification settings into in. It returns an error if any of them is set for a
+// swarm that first needs a recovery.
 func (f nightFlags) complete(in *initialize.Input, schedule *schema.Schedule) error {
 	if in.ForRecovery && f != (nightFlags{}) {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "The swarm needs a recovery before it can have a schedule or notifications",
-			Detail: "No swarm answers on the manager given by -from. Nothing was written.",
-			Remedy: "run requeen init without -schedule, -notify and -heartbeat"}
+		return diag.Diagnostic{Severity: diag.Error,
+			Summary: "The swarm needs a recovery before it can have a schedule or notifications",
+			Detail:  "No swarm answers on the manager given by -from. Nothing was written.",
+			Remedy:  "run requeen init without -schedule, -notify and -heartbeat"}
 	}
 	in.Schedule, in.HasNotifyURL, in.HasHeartbeat = schedule, f.notify != "", f.heartbeat != ""
 	return nil
 }
 
-// retentionSummary says which backups the new configuration keeps.
+// retentionSummary returns a sentence on which backups the new configuration keeps. k is nil if it has no keep block.
 func retentionSummary(k *schema.Keep) string {
 	if k == nil {
 		return "The repository may have backups already, or be a disk that is not mounted, " +
@@ -110,7 +119,8 @@ func retentionSummary(k *schema.Keep) string {
 		k.Last, hourly, k.Daily, k.Weekly, k.Monthly)
 }
 
-// repositoryNote says what the schedule's host needs for a repository that is no bucket.
+// repositoryNote returns a sentence on what the schedule's host needs to reach an SFTP or file repository, or "" if
+// there is no schedule or the host needs nothing.
 func repositoryNote(cfg *schema.Config) string {
 	if len(cfg.Backups) == 0 || cfg.Backups[0].Schedule == nil {
 		return ""
@@ -126,16 +136,21 @@ func repositoryNote(cfg *schema.Config) string {
 	return ""
 }
 
-// lastingAdvice returns the advice that holds for ever. Plans and status don't repeat it.
+// lastingAdvice returns advice on permanent properties of a new configuration, such as having only one manager. Only
+// init prints this advice; plans and status don't repeat it.
 func lastingAdvice(cfg *schema.Config, managers int) (advice []string) {
 	if b := cfg.Backups[0]; b.Incremental {
-		advice = append(advice, fmt.Sprintf(`A container whose files change while they are read is paused, for %s at most. To never pause: applications { consistency = "live" }`,
+		advice = append(advice, fmt.Sprintf(
+			`A container whose files change while they are read is paused, for %s at most. `+
+				`To never pause: applications { consistency = "live" }`,
 			words.Span(b.Applications.PauseMax)))
 	} else if b.Schedule != nil && b.Schedule.Period() <= time.Hour {
-		advice = append(advice, "Each backup is a full copy, and the schedule makes 24 or more a day. The comment on the backup block says how to store only changes.")
+		advice = append(advice, "Each backup is a full copy, and the schedule makes 24 or more a day. "+
+			"The comment on the backup block says how to store only changes.")
 	}
 	if managers == 1 {
-		advice = append(advice, "The swarm has one manager. If that host dies, only the backups are left. Three managers survive the loss of one.")
+		advice = append(advice, "The swarm has one manager. If that host dies, only the backups are left. "+
+			"Three managers survive the loss of one.")
 	}
 	return advice
 }

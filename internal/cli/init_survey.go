@@ -17,15 +17,17 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// survey observes the manager of -from, and then every node that its swarm or its disk names. Another
-// manager may answer for the swarm or have a further log, and name more nodes.
+// survey collects the input for a new configuration. It observes the manager given by -from, and then every node that
+// its swarm or its disk lists. It repeats this until no node is left, because another manager may have a quorum or a
+// newer raft log, and list more nodes.
 func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (initialize.Input, error) {
 	st, from, err := a.observeFrom(ctx, f.name, from)
 	if err != nil {
 		return initialize.Input{}, err
 	}
 	first := st.Host(fromNode)
-	in := initialize.Input{Name: f.name, From: from, FromID: initialize.NodeID(first), Repository: f.repository, Recipients: f.recipients, Restic: st.Restic,
+	in := initialize.Input{Name: f.name, From: from, FromID: initialize.NodeID(first), Repository: f.repository,
+		Recipients: f.recipients, Restic: st.Restic,
 		Hosts: map[string]state.Host{initialize.NodeID(first): *first}}
 	switch {
 	case st.Swarm != nil:
@@ -50,7 +52,8 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 		if len(nodes) == 0 {
 			return in, nil
 		}
-		fmt.Fprintf(a.Err, "%s is in a swarm of %d nodes. Checking %s …\n", f.from, len(guess.Config.Nodes), words.Count(len(nodes), "other node", "other nodes"))
+		fmt.Fprintf(a.Err, "%s is in a swarm of %d nodes. Checking %s …\n", f.from, len(guess.Config.Nodes),
+			words.Count(len(nodes), "other node", "other nodes"))
 		look := func(nodes []schema.Node) (*state.State, error) { return a.look(ctx, f.name, nodes, observe.Options{}) }
 		if err := in.Observe(nodes, guess.IDs, look); err != nil {
 			return initialize.Input{}, err
@@ -58,22 +61,27 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 	}
 }
 
-// fromNode is the name of the manager of -from until its own is known.
+// fromNode is the placeholder name of the first host that is observed, whose real node name is not known yet.
 const fromNode = "from"
 
-// observeFrom observes the manager of -from, with sudo if the login is not root. It returns the connection that it used.
+// observeFrom observes one host under the name fromNode, and tries again with sudo if the user is not root. It returns
+// the observation and the connection that produced it.
 func (a *app) observeFrom(ctx context.Context, cluster string, from schema.Connection) (*state.State, schema.Connection, error) {
 	through := func(c schema.Connection) (*state.State, error) {
-		return a.look(ctx, cluster, []schema.Node{{Name: fromNode, Role: schema.RoleManager, Connection: c}}, observe.Options{})
+		return a.look(ctx, cluster, []schema.Node{{Name: fromNode, Role: schema.RoleManager, Connection: c}},
+			observe.Options{})
 	}
 	plain, err := through(from)
-	if err != nil || from.Become != "" || !lacksRoot(plain.Host(fromNode)) {
+	if err != nil {
 		return plain, from, err
+	}
+	if from.Become != "" || !lacksRoot(plain.Host(fromNode)) {
+		return plain, from, nil
 	}
 	sudo := from
 	sudo.Become = "sudo"
 	st, err := through(sudo)
-	if err == nil && st.Swarm == nil && plain.Swarm != nil { // the login may use Docker, but not sudo
+	if err == nil && st.Swarm == nil && plain.Swarm != nil { // the user may use Docker, but not sudo
 		return plain, from, nil
 	}
 	return st, sudo, err
@@ -85,7 +93,7 @@ func lacksRoot(h *state.Host) bool {
 		func(p *state.Problem) bool { return p != nil && p.Code == diag.NotRoot })
 }
 
-// look observes nodes that no configuration declares yet.
+// look connects to nodes that no configuration declares yet, and observes them.
 func (a *app) look(ctx context.Context, cluster string, nodes []schema.Node, o observe.Options) (*state.State, error) {
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: cluster}, Nodes: nodes}
 	if key := a.Getenv(initialize.UnlockKeyVariable); key != "" {
@@ -100,7 +108,8 @@ func (a *app) look(ctx context.Context, cluster string, nodes []schema.Node, o o
 	return observe.Read(ctx, cfg, pool, o)
 }
 
-// noSwarm says why neither the engine nor the disk of -from describes a swarm.
+// noSwarm returns the error for a host given by -from on which neither Docker nor the disk describes a swarm. why is
+// the problem that prevented reading the swarm, and may be nil.
 func noSwarm(from string, h *state.Host, why *state.Problem) error {
 	d := diag.Diagnostic{Severity: diag.Error, Summary: "No swarm could be read from " + from,
 		Remedy: "use another manager in -from. If no manager's disk is left, you need a backup: requeen explain recovery"}
@@ -132,21 +141,23 @@ func noSwarm(from string, h *state.Host, why *state.Problem) error {
 	return d
 }
 
+// replacementAdvice warns against creating a new swarm on a host that belongs to an existing or lost one.
 const replacementAdvice = "If this host was in a swarm, or replaces a lost one, do not create a new swarm. " +
 	"Use another manager in -from, or a backup (see requeen explain recovery)"
 
-// swarmInitAdvice says how a host with plain containers becomes a swarm.
+// swarmInitAdvice returns the instructions for turning a standalone Docker host into a single-node swarm.
 func swarmInitAdvice(h *state.Host) string {
 	liveRestore := "Leave live-restore off: Docker does not support it in a swarm."
 	if h.HasLiveRestore() {
 		liveRestore = `Docker does not support live-restore in a swarm, ` +
 			`so set "live-restore": false in /etc/docker/daemon.json, and run systemctl reload docker.`
 	}
-	return replacementAdvice + ". Otherwise block the ports that a swarm opens in your firewall: 2377/tcp, 7946/tcp, 7946/udp and 4789/udp. " +
+	return replacementAdvice +
+		". Otherwise block the ports that a swarm opens in your firewall: 2377/tcp, 7946/tcp, 7946/udp and 4789/udp. " +
 		liveRestore + " Then type this on the host, and run requeen init again:\n$ docker swarm init"
 }
 
-// managerAddresses are those of the managers that a node knew last.
+// managerAddresses returns the sorted addresses, without ports, of the managers that a node has recorded on its disk.
 func managerAddresses(h *state.Host) (list []string) {
 	for _, p := range h.SwarmDir.Managers {
 		if address, _, err := net.SplitHostPort(p.Addr); err == nil {

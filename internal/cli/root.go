@@ -51,7 +51,8 @@ func Main(linkedVersion string) {
 	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
-// app is the command line of one process. Flags that several commands share set the options of its workspace.
+// app holds the workspace and the command implementations for one command line. Flags that several commands share are
+// stored in the workspace's options.
 type app struct {
 	*workspace.Workspace
 
@@ -63,7 +64,7 @@ type app struct {
 	notifier   *notify.Notifier
 	schedule   *schedule.Runner
 
-	// summary holds the command's last lines, which follow its error.
+	// summary holds the last lines of the command's output, which are printed after its error.
 	summary summary.Summary
 }
 
@@ -87,7 +88,7 @@ func newAppWith(dependencies workspace.Dependencies, in io.Reader, out, errOut i
 	}
 }
 
-// run executes one command line and gives its exit status.
+// run executes one command line with the real system's dependencies, and returns its exit status.
 func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	return Run(context.Background(), workspace.SystemDependencies(), args, in, out, errOut)
 }
@@ -103,7 +104,7 @@ func Run(ctx context.Context, dependencies workspace.Dependencies, args []string
 	return a.finish(a.execute(ctx, root, args))
 }
 
-// keepSummary stores the summary that a command has returned for finish, and returns the command's error.
+// keepSummary stores a command's summary, which finish prints after any error, and returns err unchanged.
 func (a *app) keepSummary(s summary.Summary, err error) error {
 	a.summary = s
 	return err
@@ -112,7 +113,7 @@ func (a *app) keepSummary(s summary.Summary, err error) error {
 // finish prints a command's error and its summary, and returns its exit status.
 func (a *app) finish(err error) int {
 	switch {
-	case err == nil, errors.As(err, new(terminal.ExitStatus)): // the command has said everything
+	case err == nil, errors.As(err, new(terminal.ExitStatus)): // there is no error, or the command has printed it
 	case errors.Is(err, apply.ErrInterrupted):
 		a.Noticef("%v", err)
 	default:
@@ -122,9 +123,10 @@ func (a *app) finish(err error) int {
 	return operation.ExitStatus(err)
 }
 
+// execute runs the command that args name, or answers a shell's completion request.
 func (a *app) execute(ctx context.Context, root *cobra.Command, args []string) error {
 	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
-		a.registerCompletions(root) // an alias may put flags before the request
+		a.registerCompletions(root) // a shell alias may put flags before the completion request
 	}
 	if isCompletion(args) {
 		return a.complete(root, args)
@@ -169,14 +171,39 @@ If the swarm is lost: requeen explain recovery`,
 	root.Flags().BoolP("version", "v", false, "print the version")
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(newInitCommand(a), newPlanCommand(a), newApplyCommand(a), newCICommand(a), newAbandonCommand(a), newShowCommand(a), newGraphCommand(a), newObserveCommand(a), newStatusCommand(a), newUICommand(a), newBackupCommand(a), newNotifyCommand(a), newNodeCommand(a), newHostCommand(a),
-		newForceUnlockCommand(a), newValidateCommand(a), newFmtCommand(a), newConsoleCommand(a), newSchemaCommand(a), newLabCommand(), newKeygenCommand(a), newExplainCommand(a), newManCommand(a), newCompletionCommand(a), newVersionCommand(a))
+	root.AddCommand(
+		newInitCommand(a),
+		newPlanCommand(a),
+		newApplyCommand(a),
+		newCICommand(a),
+		newAbandonCommand(a),
+		newShowCommand(a),
+		newGraphCommand(a),
+		newObserveCommand(a),
+		newStatusCommand(a),
+		newUICommand(a),
+		newBackupCommand(a),
+		newNotifyCommand(a),
+		newNodeCommand(a),
+		newHostCommand(a),
+		newForceUnlockCommand(a),
+		newValidateCommand(a),
+		newFmtCommand(a),
+		newConsoleCommand(a),
+		newSchemaCommand(a),
+		newLabCommand(),
+		newKeygenCommand(a),
+		newExplainCommand(a),
+		newManCommand(a),
+		newCompletionCommand(a),
+		newVersionCommand(a),
+	)
 	a.asOfFlags(root)
 	finishHelp(root)
 	return root
 }
 
-// enter goes to the directory of -chdir.
+// enter changes the process's working directory to the value of -chdir, if that flag is set.
 func (a *app) enter() error {
 	if a.Chdir == "" {
 		return nil
@@ -188,9 +215,10 @@ func (a *app) enter() error {
 	return nil
 }
 
+// flagError converts an error from flag parsing into a diagnostic with a remedy.
 func flagError(cmd *cobra.Command, err error) error {
 	if typed := cmd.Flags().Args(); cmd.HasSubCommands() && len(typed) > 0 {
-		return noCommand(cmd, typed[0]) // whose flag it would be
+		return noCommand(cmd, typed[0]) // the flag belongs to an unknown subcommand
 	}
 	remedy := fmt.Sprintf("to see all flags: %s -help", cmd.CommandPath())
 	if strings.HasPrefix(err.Error(), "unknown shorthand flag: 'v'") {
@@ -211,12 +239,14 @@ func flagError(cmd *cobra.Command, err error) error {
 	}
 }
 
-// told writes what ended a command among its lines too, where its output is lines:
-// who reads those does not read the standard error. An interrupt is an event by
-// itself.
+// told also writes err to standard output as JSON lines if -json is set, because programs that read the stream do not
+// read standard error. It skips an interrupt, which has its own event, and a bare exit status. It returns err, joined
+// with any error from writing.
 func (a *app) told(err error) error {
-	var status terminal.ExitStatus
-	if !a.JSON || err == nil || errors.As(err, &status) || errors.Is(err, apply.ErrInterrupted) {
+	if !a.JSON || err == nil {
+		return err
+	}
+	if errors.As(err, new(terminal.ExitStatus)) || errors.Is(err, apply.ErrInterrupted) {
 		return err
 	}
 	if failed := terminal.WriteLines(a.Out, view.DiagnosticLines(terminal.Explain(err), a.Now())...); failed != nil {
@@ -225,20 +255,21 @@ func (a *app) told(err error) error {
 	return err
 }
 
-// logs begins the log that RQ_LOG asks for. It ends with the program.
+// logs starts the debug log that RQ_LOG asks for, if any. A log file stays open until the process exits.
 func (a *app) logs() error {
 	name := a.Getenv("RQ_LOG")
 	switch strings.ToLower(name) {
 	case "", "0", "false", "off":
 		return nil
-	case "-", "1", "true", "on", "trace", "debug", "info", "warn", "error": // levels, as other programs take them
+	case "-", "1", "true", "on", "trace", "debug", "info", "warn", "error": // log levels are not file names
 		runlog.To(a.Err, func(error) {})
 		return nil
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "The log file of RQ_LOG can't be opened",
-			Detail: err.Error() + ".", Remedy: "name a file that can be written, or set RQ_LOG=- to see the log on the terminal"}
+			Detail: err.Error() + ".",
+			Remedy: "name a file that can be written, or set RQ_LOG=- to see the log on the terminal"}
 	}
 	runlog.To(f, func(err error) {
 		fmt.Fprintf(a.Err, "The log file of RQ_LOG can no longer be written: %v. The command continues.\n", err)

@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// laterKind stands in the place of a step's kind in the table.
+// laterKind is the kind of a laterStep, which the plan's table shows where other steps have their plan.Kind.
 type laterKind string
 
 const (
@@ -24,14 +24,14 @@ type laterStep struct {
 	stepTitle
 	number  int
 	kind    laterKind
-	blocks  []string
+	blocks  []string // the names of the backup blocks that the step makes or schedules
 	details []string
 }
 
-// laterSteps returns one step for each run that follows the plan's own steps.
+// laterSteps returns the backups and the installation of schedules that apply runs after the plan's own steps.
 func laterSteps(p *plan.Plan) (steps []laterStep) {
 	if len(p.Steps) == 0 {
-		return nil // apply runs nothing then
+		return nil // apply runs nothing for a plan without steps
 	}
 	byApplications := func(b document.FollowingBackup) string { return strings.Join(b.Only, ",") }
 	for _, group := range words.Alike(p.FollowingBackups(), byApplications) {
@@ -51,6 +51,7 @@ func laterSteps(p *plan.Plan) (steps []laterStep) {
 	return steps
 }
 
+// backupStep returns the laterStep for backups that one run makes together. backups must not be empty.
 func backupStep(p *plan.Plan, backups []document.FollowingBackup) laterStep {
 	s := laterStep{kind: laterBackup, blocks: lists.Map(backups, func(b document.FollowingBackup) string { return b.Block })}
 	s.nodes, s.action = "-", "make "+backupBlocks(s.blocks)
@@ -63,11 +64,14 @@ func backupStep(p *plan.Plan, backups []document.FollowingBackup) laterStep {
 	return s
 }
 
+// scheduleStep returns the laterStep that installs the schedules after the plan's own steps.
 func scheduleStep(p *plan.Plan) laterStep {
 	s := laterStep{kind: laterSchedule}
 	var nodes []string
 	for _, l := range p.LaterSchedules {
-		s.blocks, s.details, nodes = append(s.blocks, l.Backup), append(s.details, l.Text), lists.AppendNew(nodes, l.Node)
+		s.blocks = append(s.blocks, l.Backup)
+		s.details = append(s.details, l.Text)
+		nodes = lists.AppendNew(nodes, l.Node)
 	}
 	s.nodes, s.action = someOf(nodes), "schedule "+backupBlocks(s.blocks)
 	if p.Request != nil && p.Request.NoLock {
@@ -76,6 +80,7 @@ func scheduleStep(p *plan.Plan) laterStep {
 	return s
 }
 
+// backupBlocks returns the names of backup blocks with their kind, as in `backups "a" and "b"`.
 func backupBlocks(names []string) string {
 	return words.Plural(len(names), "backup ", "backups ") + words.List(words.Quoted(names))
 }

@@ -16,20 +16,21 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// weakens is shown in place of the risk of a safe step that puts less protection in force.
+// weakens is shown in place of the risk of an otherwise safe step that reduces the protection of backups.
 const weakens plan.Risk = "weakens"
 
 var riskTones = map[plan.Risk]layout.Tone{
 	plan.Interrupts: layout.Warning, weakens: layout.Warning, plan.Deletes: layout.Critical, plan.Destructive: layout.Critical,
 }
 
+// risk returns the risk to show for a step, which can differ from the risk in the plan file.
 func (v planView) risk(step plan.Step) plan.Risk {
 	isOfItsBlock := func(c plan.ProtectionChange) bool { return c.Less && c.Backup == step.Schedule.Backup }
 	switch {
 	case step.Risk == plan.Safe && step.Schedule != nil && slices.ContainsFunc(v.Protection, isOfItsBlock):
 		return weakens
 	case !v.isVerbose && step.Purpose() == document.ForRecovery && isOntoEmptyHosts(v.Plan, v.approvals):
-		return plan.Safe // nothing runs there, and nothing is replaced
+		return plan.Safe // the hosts are empty, so nothing is stopped or replaced
 	}
 	return step.Risk
 }
@@ -38,7 +39,7 @@ func (v planView) steps() layout.Block {
 	return titled("Steps", v.stepTable(), layout.Paragraph{Text: v.stepRemarks()})
 }
 
-// stepRemarks returns what applies to all steps, or "".
+// stepRemarks returns the notes that apply to all steps of the plan, or "" if there are none.
 func (v planView) stepRemarks() string {
 	text := ""
 	if v.AsOf != "" {
@@ -50,19 +51,20 @@ func (v planView) stepRemarks() string {
 	return plain(strings.TrimSpace(text))
 }
 
-// stepTitle is how both the plan and its run name a step.
+// stepTitle holds the nodes and the short action that identify a step, both in the plan's table and during its run.
 type stepTitle struct{ nodes, action string }
 
-// stepTitles returns the titles of all numbered steps in their order, including the later ones.
+// stepTitles returns the titles of the plan's steps in order, followed by those of the backups and schedules that
+// apply runs afterwards.
 func (v planView) stepTitles() []stepTitle {
 	titles := lists.Map(v.Steps, func(s plan.Step) stepTitle { return v.groupTitle([]plan.Step{s}) })
 	return append(titles, lists.Map(laterSteps(v.Plan), func(s laterStep) stepTitle { return s.stepTitle })...)
 }
 
-// stepCount returns the number of the last step, including the later ones.
+// stepCount returns the number of steps on screen, including the backups and schedules that apply runs afterwards.
 func (v planView) stepCount() int { return len(v.Steps) + len(laterSteps(v.Plan)) }
 
-// stepName returns the first cell of a step's row.
+// stepName returns the first cell of a step's row: its right-aligned number and its kind.
 func (v planView) stepName(number int, kind string) string {
 	return fmt.Sprintf("%*d. %s", len(strconv.Itoa(v.stepCount())), number, kind)
 }
@@ -80,7 +82,8 @@ func (v planView) stepTable() layout.Table {
 	return layout.Table{Rows: append(rows, lists.Map(laterSteps(v.Plan), v.laterStepRow)...)}
 }
 
-// stepGroups returns the steps of each row. Many steps that differ only in their nodes or sources share one.
+// stepGroups groups the plan's steps by table row. More than fewSteps steps that differ only in their nodes or sources
+// share one row, unless the output is verbose.
 func (v planView) stepGroups() (groups [][]plan.Step) {
 	for _, group := range words.Alike(v.Steps, func(step plan.Step) string {
 		action := v.action(step)
@@ -169,14 +172,15 @@ func (v planView) stepDetails(step plan.Step) []layout.Block {
 	return append(append(details, v.foundSources(step), v.retention(step.Prune)), v.figures[step.ID]...)
 }
 
-// coveredSentences has the kinds of steps that can have a notice. The number is how many sentences at the start of
-// the reason say nothing more than the step's row and the diff.
+// coveredSentences maps each kind of step that can have a notice to the number of sentences at the start of its reason
+// that only repeat the step's row and the diff.
 var coveredSentences = map[plan.Kind]int{
 	plan.StopOld: 0, plan.StartNew: 0, plan.RetireOld: 0,
 	plan.Adapt: 1, plan.Rebalance: 2, plan.RestoreVolume: 2, plan.UpdateService: 2, plan.Prepare: 3,
 }
 
-// notice returns a step's side effects. The plan of an earlier release has them only at the end of the reason.
+// notice returns the description of a step's side effects, or "". Plans from earlier releases have no Notice field, so
+// their side effects are taken from the end of the reason.
 func (v planView) notice(step plan.Step) string {
 	covered, canHaveNotice := coveredSentences[step.Kind]
 	if isCurrent := v.Request != nil || step.Notice != ""; isCurrent || !canHaveNotice {
@@ -186,6 +190,7 @@ func (v planView) notice(step plan.Step) string {
 	return strings.Join(sentences[min(covered, len(sentences)):], "")
 }
 
+// commandText returns a label, and below it a shell command with its secrets hidden.
 func commandText(label, command string) string {
 	return label + ":\n$ " + plain(diag.Hide(command)) + "\n"
 }
@@ -196,25 +201,27 @@ func commandLine(args []string) string { return strings.Join(lists.Map(args, wor
 func databaseMethods(sources []plan.DataSource) (text string) {
 	var databases []state.Database
 	for _, d := range lists.Filter(sources, func(d plan.DataSource) bool { return d.LeftOut == "" }) {
-		if databases = append(databases, d.Databases...); d.Dump != nil && d.Dump.Kind != "" {
+		databases = append(databases, d.Databases...)
+		if d.Dump != nil && d.Dump.Kind != "" {
 			text += d.ID() + " is " + d.Dump.Words() + ".\n"
 		} else if d.Dump != nil {
 			text += commandText("Dumps "+d.ID()+" in "+d.Dump.Service, commandLine(d.Dump.Command))
 		}
 	}
 	for _, group := range words.Alike(databases, func(d state.Database) string { return d.Method }) {
-		text += "Copies " + words.Few(lists.AppendNew(nil, lists.Map(group, state.Database.Words)...), mostRows) + " " + group[0].MethodWords() + ".\n"
+		names := lists.AppendNew(nil, lists.Map(group, state.Database.Words)...)
+		text += "Copies " + words.Few(names, mostRows) + " " + group[0].MethodWords() + ".\n"
 	}
 	return text
 }
 
-// action says in a few words what a step does.
+// action returns a few words on what a step does. It falls back to the first sentence of the step's reason.
 func (v planView) action(step plan.Step) string {
 	first, _, _ := strings.Cut(step.Reason, ". ")
 	return cmp.Or(v.shortAction(step), words.Clause(first))
 }
 
-// stepActions are the actions that follow from the kind alone.
+// stepActions maps a kind of step to its short description, for the kinds whose description needs no details.
 var stepActions = map[plan.Kind]string{
 	plan.Stop:             "stop Docker",
 	plan.Start:            "start Docker",
@@ -251,18 +258,21 @@ var stepActions = map[plan.Kind]string{
 	plan.Revoke:           "remove the schedule's ssh key",
 }
 
-// shortAction returns "" for a step whose effects only its reason has.
+// shortAction returns a few words on what a step does, or "" if only the step's reason describes its effects.
 func (v planView) shortAction(step plan.Step) string {
 	host := lists.Find(v.Fingerprint.Hosts, func(h plan.HostPrint) bool { return h.Name == step.Node })
 	endsRestore := step.Kind == plan.Resume && step.RestoresData() && v.Recovery == nil
 	beginsOrRestores := func(s plan.Step) bool {
-		return s.RestoresSource() || s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == step.DataRestore.ID
+		if s.RestoresSource() {
+			return true
+		}
+		return s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == step.DataRestore.ID
 	}
 	switch {
 	case step.Kind.HoldsEngine() && host.NodeID+host.ClusterID == "" && v.risk(step) == plan.Safe:
 		return "make sure that no old swarm is running"
 	case endsRestore && !slices.ContainsFunc(v.Steps, beginsOrRestores):
-		return "" // it may end an interrupted restore without its data
+		return "" // the step may close an interrupted restore whose data was never restored
 	case endsRestore && len(step.DataRestore.Services)+len(step.DataRestore.InPlaceOf) == 0:
 		return "finish the restore, and start what it stopped"
 	case step.Kind == plan.Start && step.Risk == plan.Interrupts:
@@ -294,7 +304,7 @@ func (v planView) shortAction(step plan.Step) string {
 	return cmp.Or(dataAction(step), stepActions[step.Kind])
 }
 
-// dataAction is shortAction for the steps on applications and their data.
+// dataAction returns a few words on what a step does to applications or their data, or "" for any other step.
 func dataAction(step plan.Step) string {
 	// A step has only the fields that apply to its kind.
 	var data plan.DataWork
@@ -328,7 +338,7 @@ func dataAction(step plan.Step) string {
 		return "restore " + words.Count(len(restore.Paths), "path", "paths") + " without stopping anything"
 	case step.Kind == plan.StopContainers:
 		return "stop " + words.List(containers)
-	case step.Kind == plan.RestoreContainers && step.Risk == plan.Safe: // else it replaces others
+	case step.Kind == plan.RestoreContainers && step.Risk == plan.Safe: // a riskier step also replaces containers
 		return "restore " + namesOrCount(containers, "containers")
 	case step.Objects != nil:
 		objects := lists.Map(step.Objects.Objects, func(o document.ObjectBack) string { return cmp.Or(o.As, o.Name) })
@@ -341,6 +351,8 @@ func dataAction(step plan.Step) string {
 	return ""
 }
 
+// namesOrCount returns the names as a list, or their count if there are more than fewSteps. Without names it returns
+// "the" and the plural.
 func namesOrCount(list []string, plural string) string {
 	if len(list) > fewSteps {
 		return fmt.Sprint(len(list), " ", plural)

@@ -13,30 +13,32 @@ import (
 const (
 	// rateWindow is the time over which a transfer's rate is averaged.
 	rateWindow = 30 * time.Second
-	// minForecastTime is how long bytes must have moved before the remaining time is shown.
+	// minForecastTime is how long a transfer must have run before its remaining time is shown.
 	minForecastTime = 3 * time.Second
-	// stallTime is how long a transfer may send no count before its rate begins to fall.
+	// stallTime is how long a transfer may go without a progress event before its displayed rate begins to fall.
 	stallTime = 2 * time.Second
-	// minByteCount is the smallest count that stands for data. A smaller one only shows that a host is working.
+	// minByteCount is the smallest byte count that is shown. A smaller count only signals that a host is working.
 	minByteCount = 1 << 10
 )
 
-// stageWords describes the stages of storing a backup. Other stages are shown by their names.
+// stageWords maps the stages of storing a backup to the words on a progress line. Other stages are shown by their
+// names.
 var stageWords = map[string]string{ports.StageStore: "storing", ports.StageCheck: "checking"}
 
 // activity tracks the progress of a running step, or of work between steps.
 type activity struct {
-	number          int // 0 between steps
+	number          int // the step's number, or 0 between steps
 	began, loggedAt time.Time
 
 	text     string         // describes the current work; it may be empty
 	transfer *ports.Overall // nil unless bytes are being transferred
-	samples  []byteSample   // the transfer's counts within rateWindow
+	samples  []byteSample   // the transfer's byte counts within rateWindow
 
-	notes   []string  // not written yet
-	notedAt time.Time // of the first of the notes
+	notes   []string  // the notes that are waiting to be printed
+	notedAt time.Time // when the oldest waiting note was added
 }
 
+// byteSample is the number of bytes that a transfer had moved at a point in time.
 type byteSample struct {
 	at    time.Time
 	moved int64
@@ -65,14 +67,16 @@ func (a *activity) update(e ports.Event, now time.Time) {
 	a.addSample(now)
 }
 
-// noticeStall repeats the last count of a transfer that sends none, so that the rate falls.
+// noticeStall records the last byte count again if a transfer has reported nothing for stallTime, so that the
+// displayed rate falls.
 func (a *activity) noticeStall(now time.Time) {
 	if n := len(a.samples); a.transfer != nil && n > 0 && now.Sub(a.samples[n-1].at) >= stallTime {
 		a.addSample(now)
 	}
 }
 
-// addSample records the transfer's count. It drops the counts that are too old, or belong to an earlier transfer.
+// addSample records the transfer's current byte count. It drops the samples that are older than rateWindow, or that
+// belong to an earlier transfer.
 func (a *activity) addSample(now time.Time) {
 	moved := a.transfer.Moved
 	a.samples = slices.DeleteFunc(a.samples, func(s byteSample) bool { return now.Sub(s.at) > rateWindow || s.moved > moved })

@@ -10,17 +10,18 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// fold tracks the similar steps that share one row of the plan's table. Those that end without anything to report also
-// share one line of the run.
+// fold tracks a group of similar steps that share one row of the plan's table. During the run, the steps that finish
+// with nothing to report also share one line.
 type fold struct {
 	stepTitle
-	numbers []int
+	numbers []int // the numbers of the steps in the group
 
-	unreported int           // counts the steps that are done, and that no line covers yet
-	took       time.Duration // by the unreported steps
-	previous   activity      // of the step that ended last, whose transfer the next step continues
+	unreported int           // the number of finished steps that have no line yet
+	took       time.Duration // the total duration of the unreported steps
+	previous   activity      // the progress of the last finished step, whose transfer the next step continues
 }
 
+// folds returns a fold for each row of the plan's table that stands for several steps.
 func (v planView) folds() (folds []*fold) {
 	for _, group := range v.stepGroups() {
 		if len(group) > 1 {
@@ -50,6 +51,7 @@ func (r *Run) reportFolds() {
 	}
 }
 
+// reportFold writes one line for the finished steps of a fold that have no line yet, if there are any.
 func (r *Run) reportFold(f *fold) {
 	if f.unreported == 0 {
 		return
@@ -60,5 +62,6 @@ func (r *Run) reportFold(f *fold) {
 	}
 	title.action += " (" + count + " steps)"
 	r.out.titledLine(f.numbers[0], title, "done in "+duration(f.took), layout.Good)
-	r.reportedAt, f.unreported, f.took = r.clock.Now(), 0, 0
+	r.reportedAt = r.clock.Now()
+	f.unreported, f.took = 0, 0
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// LaterStep shows a backup or the schedules that follow the steps of a plan. Their own plan is made only then, and its
-// whole run appears as one step.
+// LaterStep shows the progress of a backup or of the installation of schedules that follows a plan's own steps. That
+// work gets its own plan only when it starts, and the whole run of that plan appears as one step.
 type LaterStep struct {
 	run    *Run
 	number int
@@ -28,8 +28,8 @@ func (r *Run) BeginSchedules() *LaterStep {
 	return r.beginLater(func(s laterStep) bool { return s.kind == laterSchedule })
 }
 
-// beginLater begins the first later step that matches, and reports those before it as skipped if they have not run.
-// A nil Run has no steps.
+// beginLater begins the first later step that matches, and reports the later steps before it as skipped if they have
+// not run. It returns nil if no step matches, or if r is nil.
 func (r *Run) beginLater(matches func(laterStep) bool) *LaterStep {
 	if r == nil {
 		return nil
@@ -46,7 +46,7 @@ func (r *Run) beginLater(matches func(laterStep) bool) *LaterStep {
 			r.end(earlier.number, resultSkipped)
 		}
 	}
-	if at > 0 && r.results[steps[at-1].number] == resultDone { // the verdict on that backup has followed its line
+	if at > 0 && r.results[steps[at-1].number] == resultDone { // the previous backup's verdict was printed below its line
 		r.separate()
 	}
 	return &LaterStep{run: r, number: steps[at].number, began: r.clock.Now()}

@@ -29,7 +29,7 @@ type stepWriter struct {
 	titles                 []stepTitle
 	nodeWidth, actionWidth int
 
-	lastNumber  int  // the step of the last permanent line, or 0
+	lastNumber  int  // the number of the step whose line was written last, or 0
 	hasLiveLine bool // the cursor is at the end of a line that will be overwritten
 }
 
@@ -44,6 +44,7 @@ func newStepWriter(s Screen, titles []stepTitle, folds []*fold) stepWriter {
 	return w
 }
 
+// widen grows the node and action columns to fit a title, up to their maximum widths.
 func (w *stepWriter) widen(nodes, action string) {
 	if n := utf8.RuneCountInString(nodes); n <= maxNodeWidth {
 		w.nodeWidth = max(w.nodeWidth, n)
@@ -64,6 +65,7 @@ func (w *stepWriter) title(number int) stepTitle {
 	return w.titles[number-1]
 }
 
+// counter returns the prefix of a step's line, such as "[ 4/25] ".
 func (w *stepWriter) counter(number int) string {
 	total := strconv.Itoa(len(w.titles))
 	return fmt.Sprintf("[%*d/%s] ", len(total), number, total)
@@ -85,11 +87,12 @@ func (w *stepWriter) head(number int, title stepTitle, status string) string {
 	return fmt.Sprintf("%s%-*s  ", head, min(w.actionWidth, room), clip(title.action, room))
 }
 
-// line writes a permanent line for a step.
+// line writes a line for a step that, unlike a progress line, is never overwritten.
 func (w *stepWriter) line(number int, status string, tone layout.Tone) {
 	w.titledLine(number, w.title(number), status, tone)
 }
 
+// titledLine writes a line that is never overwritten, with the given title in place of the step's own.
 func (w *stepWriter) titledLine(number int, title stepTitle, status string, tone layout.Tone) {
 	w.erase()
 	status = plain(status)
@@ -101,7 +104,7 @@ func (w *stepWriter) titledLine(number int, title stepTitle, status string, tone
 	w.lastNumber = number
 }
 
-// detail writes wrapped text, which is indented once a step has a line.
+// detail writes a wrapped paragraph, which is indented if any step's line has been written before.
 func (w *stepWriter) detail(text string) {
 	w.erase()
 	indent := ""
@@ -111,7 +114,8 @@ func (w *stepWriter) detail(text string) {
 	w.screen.paragraph(indent, text)
 }
 
-// overwrite replaces the live line. It leaves the last column free, because a wrapped line can't be overwritten.
+// overwrite replaces the progress line on a terminal. It leaves the last column free, because a wrapped line can't be
+// overwritten.
 func (w *stepWriter) overwrite(number int, status string) {
 	status = plain(status)
 	line := w.head(number, w.title(number), status) + status
@@ -122,7 +126,7 @@ func (w *stepWriter) overwrite(number int, status string) {
 	w.hasLiveLine = true
 }
 
-// erase removes the live line.
+// erase removes the progress line from the terminal, if one is shown.
 func (w *stepWriter) erase() {
 	if w.hasLiveLine {
 		fmt.Fprint(w.screen.Out, "\r\x1b[K")
@@ -143,7 +147,7 @@ func asSentence(text string) string {
 	return words.Sentence(text)
 }
 
-// duration returns the time that a step or a run has taken, as in "3 s" or "4 min 12 s".
+// duration formats the time that a step or a run has taken, as in "3 s" or "4 min 12 s".
 func duration(d time.Duration) string {
 	minutes, seconds := int(d/time.Minute), int(d%time.Minute/time.Second)
 	switch {
