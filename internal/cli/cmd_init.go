@@ -342,8 +342,10 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 	if !in.ForRecovery {
 		terminal.WideScreen(a.Out).FirstSources(used)
 		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, lastingAdvice(made.Config, managers)...)
-		if d := status.FirstDownloads(made.Config, cmp.Or(used, &status.Applications{})); used != nil && d.IsNotable() {
-			notes = append(notes, d.String())
+		if used != nil {
+			if d := status.FirstDownloads(made.Config, used); d.IsNotable() {
+				notes = append(notes, d.String())
+			}
 		}
 		name := made.Config.Backups[0].Repository
 		notes = append(notes, safetyFromHere(name, a.schedule.ProbeSafety(ctx, made.Config, name)))
