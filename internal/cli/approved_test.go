@@ -10,14 +10,14 @@ import (
 func TestApprovalsAsTheyAreCopied(t *testing.T) {
 	hash := strings.Repeat("0a", 32)
 	for _, typed := range []string{"sha256:" + hash, hash, " sha256:" + hash + "\r\n", "SHA256:" + strings.ToUpper(hash), "Digest: sha256:" + hash, "`sha256:" + hash + "`"} {
-		if have := digestOf(typed); have != "sha256:"+hash {
+		if have := normalizeDigest(typed); have != "sha256:"+hash {
 			t.Errorf("%q is taken for %s", typed, have)
 		}
 	}
-	if have := digestOf(" "); have == "" {
+	if have := normalizeDigest(" "); have == "" {
 		t.Error("a digest of blanks is taken for none, so that the plan would run without it")
 	}
-	if have := approvedOf([]string{"RQ120", " rq121", "122", "step:7"}); !slices.Equal(have, []string{"RQ120", "RQ121", "RQ122", "step:7"}) {
+	if have := normalizeApprovals([]string{"RQ120", " rq121", "122", "step:7"}); !slices.Equal(have, []string{"RQ120", "RQ121", "RQ122", "step:7"}) {
 		t.Error(have)
 	}
 }

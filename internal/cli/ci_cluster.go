@@ -38,9 +38,9 @@ type ciCluster struct {
 	approval operation.ApplyOptions // approves the plan in planFile
 }
 
-// planFileDigest matches the digest line that ends a plan. CI output omits that line, because users would mistake it
+// digestLinePattern matches the digest line that ends a plan. CI output omits that line, because users would mistake it
 // for the digest that approves a manual run.
-var planFileDigest = regexp.MustCompile(`(?m)^Digest: sha256:\w+\n`)
+var digestLinePattern = regexp.MustCompile(`(?m)^Digest: sha256:\w+\n`)
 
 // transcript is an io.Writer that copies a command's output to the job's log and keeps it in memory, without digest
 // lines.
@@ -53,31 +53,31 @@ type transcript struct {
 func (t *transcript) Write(data []byte) (int, error) {
 	t.lock.Lock()
 	defer t.lock.Unlock()
-	shown := planFileDigest.ReplaceAll(data, nil)
+	shown := digestLinePattern.ReplaceAll(data, nil)
 	_, _ = t.log.Write(shown) // a closed log must not end an apply
 	t.text.Write(shown)
 	return len(data), nil
 }
 
-// run calls command with a new app that never prompts, and returns the output, which it also writes to log.
-func (c *ciCluster) run(log io.Writer, command func(*app) error) ci.Result {
+// captureRun calls command with a new app that never prompts, and returns the output, which it also writes to log.
+func (c *ciCluster) captureRun(log io.Writer, command func(*app) error) ci.Result {
 	output := &transcript{log: log}
-	a := newAppWith(c.parent.Dependencies, strings.NewReader(""), output, output)
+	a := newAppWithDependencies(c.parent.Dependencies, strings.NewReader(""), output, output)
 	a.Journal, a.NoInput, a.LockTimeout = c.journal, true, ciLockTimeout
-	status := a.finish(command(a))
+	status := a.reportResult(command(a))
 	a.Close()
 	return ci.Result{Output: output.text.String(), Failed: status != diag.ExitOK}
 }
 
-// execute runs a requeen command line in this process, and returns the output, which it also writes to log.
-func (c *ciCluster) execute(ctx context.Context, log io.Writer, args ...string) ci.Result {
-	return c.run(log, func(a *app) error { return a.execute(ctx, newRootCommand(a), args) })
+// runCommandLine runs a requeen command line in this process, and returns the output, which it also writes to log.
+func (c *ciCluster) runCommandLine(ctx context.Context, log io.Writer, args ...string) ci.Result {
+	return c.captureRun(log, func(a *app) error { return a.execute(ctx, newRootCommand(a), args) })
 }
 
 // Validate runs requeen validate, and prints its output only if it fails. The warnings are left to the plan, because
 // validate also warns about keys that the job replaces or does not have.
 func (c *ciCluster) Validate(ctx context.Context) ci.Result {
-	result := c.execute(ctx, io.Discard, "validate")
+	result := c.runCommandLine(ctx, io.Discard, "validate")
 	if !result.Failed {
 		result.Output = "The configuration is valid.\n"
 	}
@@ -86,7 +86,7 @@ func (c *ciCluster) Validate(ctx context.Context) ci.Result {
 }
 
 func (c *ciCluster) CheckFormat(ctx context.Context) ci.Result {
-	result := c.execute(ctx, io.Discard, "fmt", "-check")
+	result := c.runCommandLine(ctx, io.Discard, "fmt", "-check")
 	if result.Failed {
 		result.Output = "Error: These files are not formatted:\n" + result.Output + "To format them: requeen fmt\n"
 	}
@@ -97,18 +97,18 @@ func (c *ciCluster) CheckFormat(ctx context.Context) ci.Result {
 // Check fails if the swarm has drifted from the configuration, or if requeen status fails. The drift check ignores due
 // backups and leaves them to status, because any new volume makes a backup due.
 func (c *ciCluster) Check(ctx context.Context) ci.Result {
-	drift := c.run(c.parent.Out, func(a *app) error {
+	drift := c.captureRun(c.parent.Out, func(a *app) error {
 		return a.operations.Plan(ctx, operation.PlanOptions{RefreshOnly: true, DetailedExitCode: true,
 			IgnoreDueBackups: true})
 	})
-	status := c.execute(ctx, c.parent.Out, "status", "-journal", c.journal)
+	status := c.runCommandLine(ctx, c.parent.Out, "status", "-journal", c.journal)
 	return ci.Result{Failed: drift.Failed || status.Failed}
 }
 
 // Plan makes the plan for a request, and saves it for Apply and Judge. It returns a nil plan if none was saved.
 func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed review.Effects) (*ci.Plan, ci.Result) {
 	var planned *ci.Plan
-	result := c.run(c.parent.Out, func(a *app) error {
+	result := c.captureRun(c.parent.Out, func(a *app) error {
 		opts, err := a.parseCIRequest(request)
 		if err != nil {
 			return err
@@ -133,7 +133,7 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 			HasSteps: len(p.Steps) > 0, PlannedAt: p.PlannedAt,
 		}
 		planned.OmitsConfiguration = !review.AppliesConfiguration(p)
-		planned.Inputs = inputFiles(a.Config())
+		planned.Inputs = configurationFilePaths(a.Config())
 		if until := p.BegunUntil(); !until.IsZero() {
 			planned.Lifetime = until.Sub(p.PlannedAt)
 		}
@@ -142,8 +142,9 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 	return planned, result
 }
 
-// inputFiles returns the files that a configuration was read from, and the targets of symbolic links among them.
-func inputFiles(cfg *schema.Config) []string {
+// configurationFilePaths returns the files that a configuration was read from, and the targets of symbolic links among
+// them.
+func configurationFilePaths(cfg *schema.Config) []string {
 	names := slices.Concat(cfg.Outside.Files, cfg.Outside.Unneeded)
 	for _, file := range cfg.Files {
 		names = append(names, file.Name)
@@ -161,22 +162,22 @@ func inputFiles(cfg *schema.Config) []string {
 // cancelled job by ending the run after its current step.
 func (c *ciCluster) Apply(ctx context.Context, reviewed review.Effects) ci.Result {
 	c.approval.Reviewed = &reviewed
-	return c.run(c.parent.Out, func(a *app) error {
-		return a.keepSummary(a.operations.ApplyFile(context.WithoutCancel(ctx), c.approval, observation.Knowledge{},
+	return c.captureRun(c.parent.Out, func(a *app) error {
+		return a.storeSummary(a.operations.ApplyFile(context.WithoutCancel(ctx), c.approval, observation.Knowledge{},
 			c.planFile))
 	})
 }
 
 // Judge checks the applications for the plan that Plan has saved, without running its steps.
 func (c *ciCluster) Judge(ctx context.Context) ci.Result {
-	return c.run(c.parent.Out, func(a *app) error { return a.keepSummary(a.operations.CheckFile(ctx, c.planFile)) })
+	return c.captureRun(c.parent.Out, func(a *app) error { return a.storeSummary(a.operations.CheckFile(ctx, c.planFile)) })
 }
 
 // parseCIRequest parses the flags of a CI request. It accepts only the flags that select what to plan and approve,
 // because other flags could name files on the runner.
 func (a *app) parseCIRequest(request ci.Request) (opts operation.ApplyOptions, err error) {
 	cmd := new(cobra.Command)
-	requestFlags(cmd, &opts.Request, "")
+	addRequestFlags(cmd, &opts.Request, "")
 	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "")
 	cmd.Flags().StringVar(&a.AsOf, "as-of", "", "")
 	var names []string
@@ -191,6 +192,6 @@ func (a *app) parseCIRequest(request ci.Request) (opts operation.ApplyOptions, e
 			Detail: singleDash(err.Error()),
 			Remedy: "use only " + words.List(names)}
 	}
-	opts.Approve = approvedOf(opts.Approve)
+	opts.Approve = normalizeApprovals(opts.Approve)
 	return opts, checkEmpty(cmd, nil)
 }

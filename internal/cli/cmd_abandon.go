@@ -22,13 +22,13 @@ error, or if something can't be given up.`,
 		Example: "  requeen abandon\n  requeen abandon -auto-approve",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.keepSummary(a.operations.Abandon(cmd.Context(), undoesMove))
+			return a.storeSummary(a.operations.Abandon(cmd.Context(), undoesMove))
 		},
 	}
 	a.varFlags(cmd)
-	a.lockTimeoutFlag(cmd)
-	a.journalFlag(cmd)
-	a.timeoutFlag(cmd)
+	a.addLockTimeoutFlag(cmd)
+	a.addJournalFlag(cmd)
+	a.addTimeoutFlag(cmd)
 	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "skip the confirmation")
 	cmd.Flags().BoolVar(&undoesMove, "move", false,
 		"also undo the finished move of a whole swarm, or a move whose new nodes are unreachable")

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/observation"
 )
 
-// applyMore is the part of apply's help that only the man page and the command reference show.
-const applyMore = `Interrupted runs: run apply again to finish them. If the run has not replaced or destroyed
+// applyManPageText is the part of apply's help that only the man page and the command reference show.
+const applyManPageText = `Interrupted runs: run apply again to finish them. If the run has not replaced or destroyed
 anything yet, destructive steps need your approval again. If its plan has expired or
 something that it relies on has changed, requeen closes the run and plans again. The
 approval still holds if the run has begun to replace something and the new plan has no new
@@ -59,7 +59,7 @@ Exit status: 1 after an error, if a problem is unsolved, if an application that 
 earlier run has changed is not as planned, or if a service runs without its data. Otherwise
 0. The last line gives the result, and names what still needs attention. A recovery or a
 restore does not fail because it postpones a backup or a change to a node.`,
-		Annotations: map[string]string{more: applyMore},
+		Annotations: map[string]string{more: applyManPageText},
 		Example: `  requeen apply
   requeen apply -restore=yesterday -only=application.shop
   requeen apply -cut-over
@@ -68,9 +68,9 @@ restore does not fail because it postpones a backup or a change to a node.`,
   requeen apply -digest sha256:… reviewed.plan`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			opts.Approve = approvedOf(opts.Approve)
+			opts.Approve = normalizeApprovals(opts.Approve)
 			if opts.Digest != "" {
-				opts.Digest = digestOf(opts.Digest)
+				opts.Digest = normalizeDigest(opts.Digest)
 			}
 			var known observation.Knowledge
 			err := opts.Check(a.NoLock)
@@ -84,21 +84,21 @@ restore does not fail because it postpones a backup or a change to a node.`,
 					Detail: "Nothing was changed.",
 					Remedy: "copy the line from the end of the plan: requeen apply -digest sha256:… FILE"}
 			case len(args) == 1:
-				err = a.keepSummary(a.operations.ApplyFile(cmd.Context(), opts, known, args[0]))
+				err = a.storeSummary(a.operations.ApplyFile(cmd.Context(), opts, known, args[0]))
 			default:
-				err = a.keepSummary(a.operations.Apply(cmd.Context(), opts, known))
+				err = a.storeSummary(a.operations.Apply(cmd.Context(), opts, known))
 			}
-			return a.told(err)
+			return a.writeErrorAsJSON(err)
 		},
 	}
 	a.varFlags(cmd)
-	a.journalFlag(cmd)
-	a.timeoutFlag(cmd)
-	a.lockFlag(cmd)
-	a.lockTimeoutFlag(cmd)
-	requestFlags(cmd, &opts.Request, "without FILE: ")
-	a.compactFlag(cmd)
-	a.verboseFlag(cmd)
+	a.addJournalFlag(cmd)
+	a.addTimeoutFlag(cmd)
+	a.addLockFlag(cmd)
+	a.addLockTimeoutFlag(cmd)
+	addRequestFlags(cmd, &opts.Request, "without FILE: ")
+	a.addCompactWarningsFlag(cmd)
+	a.addVerboseFlag(cmd)
 	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false,
 		"without FILE: skip the confirmation (does not approve destructive steps)")
 	cmd.Flags().StringVar(&opts.Digest, "digest", "", "run only the plan with this `DIGEST`, and approve all of its steps")
@@ -109,27 +109,27 @@ restore does not fail because it postpones a backup or a change to a node.`,
 			"RQ189 (vanished backups), RQ106 (a swarm that you emptied)")
 	cmd.Flags().BoolVar(&a.JSON, "json", false,
 		"print JSON lines (see requeen schema -for=apply-stream); needs FILE or -auto-approve")
-	a.questionsFlag(cmd)
+	a.addInputFlag(cmd)
 	return cmd
 }
 
-// digestOf converts a pasted digest to the form "sha256:HEX". It tolerates a "Digest:" prefix, quotes, whitespace,
-// upper case and a missing "sha256:".
-func digestOf(typed string) string {
+// normalizeDigest converts a pasted digest to the form "sha256:HEX". It tolerates a "Digest:" prefix, quotes,
+// whitespace, upper case and a missing "sha256:".
+func normalizeDigest(typed string) string {
 	text := strings.ToLower(strings.Trim(typed, " \t\r\n\"'`"))
 	text = strings.TrimSpace(strings.TrimPrefix(text, "digest:"))
 	return "sha256:" + strings.TrimPrefix(text, "sha256:")
 }
 
-// numbered matches an RQ code in any letter case, with or without its "RQ" prefix.
-var numbered = regexp.MustCompile(`(?i)^(rq)?\d+$`)
+// codePattern matches an RQ code in any letter case, with or without its "RQ" prefix.
+var codePattern = regexp.MustCompile(`(?i)^(rq)?\d+$`)
 
-// approvedOf returns the values of -approve with their codes in canonical form: rq121 and 121 both become RQ121.
-func approvedOf(typed []string) []string {
+// normalizeApprovals returns the values of -approve with their codes in canonical form: rq121 and 121 both become RQ121.
+func normalizeApprovals(typed []string) []string {
 	var list []string
 	for _, code := range typed {
 		code, source, hasSource := strings.Cut(strings.TrimSpace(code), ":")
-		if numbered.MatchString(code) {
+		if codePattern.MatchString(code) {
 			code = codeOf(code)
 		}
 		if hasSource {

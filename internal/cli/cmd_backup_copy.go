@@ -31,11 +31,11 @@ copies backups there automatically.`,
 		},
 	}
 	a.varFlags(cmd)
-	a.lockTimeoutFlag(cmd)
+	a.addLockTimeoutFlag(cmd)
 	cmd.Flags().StringVar(&opts.From, "from", "", "copy from the repository `NAME` (default any repository other than -to)")
 	cmd.Flags().StringVar(&opts.To, "to", "", "store the copy in the repository `NAME`")
 	cmd.Flags().StringVar(&opts.ToURL, "to-url", "",
 		"store the copy in the repository at `URL`, which need not be in the configuration")
-	a.jsonFlag(cmd)
+	a.addJSONFlag(cmd)
 	return cmd
 }

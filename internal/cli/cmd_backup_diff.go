@@ -27,7 +27,7 @@ cluster.unlock_key.`,
   requeen backup diff latest live
   requeen backup diff yesterday latest -in shop_uploads`,
 		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: completeCompared,
+		ValidArgsFunction: completeDiffArguments,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if source != "" {
 				return a.backups.DiffFiles(cmd.Context(), args, source)
@@ -36,11 +36,11 @@ cluster.unlock_key.`,
 		},
 	}
 	cmd.Flags().StringVar(&source, "in", "", "compare the files of the volume or directory `SOURCE`")
-	a.repositoryFlags(cmd)
-	a.jsonFlag(cmd)
+	a.addRepositoryFlags(cmd)
+	a.addJSONFlag(cmd)
 	return cmd
 }
 
-// completeCompared completes the arguments of backup diff with "latest" and "live".
-var completeCompared = cobra.FixedCompletions([]string{cobra.CompletionWithDesc("latest", "the newest backup"),
+// completeDiffArguments completes the arguments of backup diff with "latest" and "live".
+var completeDiffArguments = cobra.FixedCompletions([]string{cobra.CompletionWithDesc("latest", "the newest backup"),
 	cobra.CompletionWithDesc("live", "the running swarm")}, cobra.ShellCompDirectiveNoFileComp)

@@ -44,9 +44,9 @@ Exit status: 0 if everything started or was found; 1 if not, or if the test coul
 			return a.drill.DrillBackup(cmd.Context(), append(args, "latest")[0], opts)
 		},
 	}
-	a.repositoryFlags(cmd)
-	a.jsonFlag(cmd)
-	a.journalFlag(cmd)
+	a.addRepositoryFlags(cmd)
+	a.addJSONFlag(cmd)
+	a.addJournalFlag(cmd)
 	cmd.Flags().StringVar(&opts.On, "on", "",
 		"run the test on `NODE` (default this machine; with -only, the node with the application's data)")
 	cmd.Flags().StringSliceVar(&opts.Only, "only", nil,

@@ -35,7 +35,7 @@ Exit status: 0 if the dump is complete; 1 if not.`,
 			return a.backups.DumpDatabase(cmd.Context(), opts, args[0], append(args, "")[1])
 		},
 	}
-	a.repositoryFlags(cmd)
+	a.addRepositoryFlags(cmd)
 	cmd.Flags().StringVar(&opts.Out, "out", "", "write to the new file `FILE`, or to standard output with - (required)")
 	cmd.Flags().StringVar(&opts.Database, "database", "", "dump only the database `NAME`")
 	cmd.Flags().StringVar(&opts.Table, "table", "", "with -database: dump only the table or collection `NAME`")

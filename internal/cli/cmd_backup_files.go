@@ -40,7 +40,7 @@ skipped.`,
 			return a.backups.GetFiles(cmd.Context(), args[0], args[1], args[2:], out)
 		},
 	}
-	a.repositoryFlags(cmd)
+	a.addRepositoryFlags(cmd)
 	cmd.Flags().StringVar(&out, "out", "", "write the files into `DIR`, or one file to standard output with -")
 	return cmd
 }

@@ -34,7 +34,7 @@ searched.`,
 			return a.backups.FindFiles(cmd.Context(), opts)
 		},
 	}
-	a.repositoryFlags(cmd)
+	a.addRepositoryFlags(cmd)
 	cmd.Flags().StringVar(&opts.Source, "in", "", "search only this `VOLUME` or directory")
 	cmd.Flags().BoolVar(&opts.All, "all", false, "show every version, even if there are more than 40")
 	return cmd

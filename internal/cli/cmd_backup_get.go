@@ -48,18 +48,18 @@ To restore the swarm itself: requeen plan -restore=latest`,
       -host m1=ssh://root@10.0.0.21 -host w1=ssh://ubuntu@10.0.0.22`,
 		Args: cobra.MaximumNArgs(1), ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.checkGet(opts, config); err != nil {
+			if err := a.validateGetFlags(opts, config); err != nil {
 				return err
 			}
 			var err error
-			if opts.Hosts, err = newHosts(hosts); err != nil {
+			if opts.Hosts, err = parseHostFlags(hosts); err != nil {
 				return err
 			}
 			return a.backups.GetConfig(cmd.Context(), opts, append(args, "latest")[0])
 		},
 	}
-	a.repositoryFlags(cmd)
-	a.jsonFlag(cmd)
+	a.addRepositoryFlags(cmd)
+	a.addJSONFlag(cmd)
 	cmd.Flags().BoolVar(&config, "config", false, "get the configuration files (required)")
 	cmd.Flags().StringVar(&opts.Out, "out", "", "write the files into the new or empty directory `DIR` (required)")
 	cmd.Flags().StringVar(&opts.URL, "url", "", "use the repository at `URL`; needs no configuration")
@@ -74,14 +74,14 @@ To restore the swarm itself: requeen plan -restore=latest`,
 	return cmd
 }
 
-// checkGet returns an error if a required flag of backup get is missing, or if its flags conflict.
-func (a *app) checkGet(opts backup.GetOptions, config bool) error {
+// validateGetFlags returns an error if a required flag of backup get is missing, or if its flags conflict.
+func (a *app) validateGetFlags(opts backup.GetOptions, hasConfigFlag bool) error {
 	refuse := func(summary, detail, remedy string) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 	}
 	hasFlagThatNeedsURL := opts.Identity != "" || opts.Cluster != "" || len(opts.VerifyKeys) > 0
 	switch {
-	case !config:
+	case !hasConfigFlag:
 		return refuse("backup get needs -config",
 			"It only gets configuration files. plan and apply restore the swarm itself.",
 			"add -config. To restore the swarm: requeen plan -restore=latest")
@@ -97,12 +97,12 @@ func (a *app) checkGet(opts backup.GetOptions, config bool) error {
 	return nil
 }
 
-// newHosts parses all values of -host. It rejects duplicate nodes and addresses, and a node that is assigned to
+// parseHostFlags parses all values of -host. It rejects duplicate nodes and addresses, and a node that is assigned to
 // another node which has no host either.
-func newHosts(values []string) ([]schema.NewHost, error) {
+func parseHostFlags(values []string) ([]schema.NewHost, error) {
 	var hosts []schema.NewHost
 	for _, value := range values {
-		h, err := newHost(value)
+		h, err := parseHostFlag(value)
 		if err != nil { // the value is not shown: it may hold a password
 			return nil, diag.Diagnostic{Severity: diag.Error, Summary: "A value of -host is not valid",
 				Detail: fmt.Sprintf("Value number %d can't be used: %s. Nothing was done.", len(hosts)+1, err),
@@ -133,8 +133,8 @@ func newHosts(values []string) ([]schema.NewHost, error) {
 	return hosts, nil
 }
 
-// newHost parses one value of -host, which is NODE=TARGET[,ADDRESS] or NODE=NODE.
-func newHost(value string) (schema.NewHost, error) {
+// parseHostFlag parses one value of -host, which is NODE=TARGET[,ADDRESS] or NODE=NODE.
+func parseHostFlag(value string) (schema.NewHost, error) {
 	node, rest, hasNode := strings.Cut(value, "=")
 	if !hasNode || !schema.IsName(node) {
 		return schema.NewHost{}, errors.New("it does not begin with NODE=")

@@ -36,8 +36,8 @@ and writes it to imported.rq.hcl.`,
 		},
 	}
 	a.varFlags(cmd)
-	a.lockTimeoutFlag(cmd)
-	a.journalFlag(cmd)
+	a.addLockTimeoutFlag(cmd)
+	a.addJournalFlag(cmd)
 	cmd.Flags().StringVar(&a.Repository, "repository", "",
 		"store the backup in the repository `NAME` (default the first backup block's repository, or else the first one)")
 	cmd.Flags().StringVar(&opts.UnlockKey, "unlock-key", "",
@@ -46,6 +46,6 @@ and writes it to imported.rq.hcl.`,
 		"the backup was made at `TIME`, such as 2026-03-01T03:10:00Z (default derived from its contents)")
 	cmd.Flags().StringVar(&opts.Path, "path", "",
 		"use the swarm directory at `PATH` in the archive; required if the archive contains several")
-	a.jsonFlag(cmd)
+	a.addJSONFlag(cmd)
 	return cmd
 }

@@ -15,8 +15,8 @@ still listed, and the exit status is 1.`,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return a.backups.ListBackups(cmd.Context(), verbose) },
 	}
-	a.repositoryFlags(cmd)
-	a.jsonFlag(cmd)
+	a.addRepositoryFlags(cmd)
+	a.addJSONFlag(cmd)
 	cmd.Flags().BoolVar(&verbose, "verbose", false,
 		"also show the node, the raft position, the swarm's objects and the verification levels")
 	return cmd

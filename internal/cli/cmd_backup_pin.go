@@ -39,7 +39,7 @@ can't be reached.`,
 			return a.backups.Pin(cmd.Context(), args[0], reason)
 		},
 	}
-	a.repositoryFlags(cmd)
+	a.addRepositoryFlags(cmd)
 	cmd.Flags().StringVar(&reason, "reason", "", "record `TEXT` as the reason; backup list and plans show it")
 	return cmd
 }

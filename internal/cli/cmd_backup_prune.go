@@ -19,17 +19,17 @@ Exit status: 0 on success; 1 after an error, or if no backups may be deleted now
 		Example: "  requeen backup prune -dry-run\n  requeen backup prune",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.told(a.keepSummary(a.operations.Prune(cmd.Context(), dryRun)))
+			return a.writeErrorAsJSON(a.storeSummary(a.operations.Prune(cmd.Context(), dryRun)))
 		},
 	}
 	a.varFlags(cmd)
-	a.journalFlag(cmd)
-	a.compactFlag(cmd)
-	a.verboseFlag(cmd)
+	a.addJournalFlag(cmd)
+	a.addCompactWarningsFlag(cmd)
+	a.addVerboseFlag(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted, and delete nothing")
 	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "skip the confirmation")
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=apply-stream); needs -dry-run or -auto-approve")
-	a.questionsFlag(cmd)
-	a.lockTimeoutFlag(cmd)
+	a.addInputFlag(cmd)
+	a.addLockTimeoutFlag(cmd)
 	return cmd
 }

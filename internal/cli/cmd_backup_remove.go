@@ -37,9 +37,9 @@ confirm, or if a repository can't be reached.`,
 			return nil
 		},
 	}
-	a.repositoryFlags(cmd)
-	a.lockTimeoutFlag(cmd)
-	a.journalFlag(cmd)
+	a.addRepositoryFlags(cmd)
+	a.addLockTimeoutFlag(cmd)
+	a.addJournalFlag(cmd)
 	cmd.Flags().Lookup("repository").Usage = "delete the backup from the repository `NAME` only"
 	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "skip the confirmation")
 	cmd.Flags().BoolVar(&force, "force", false,

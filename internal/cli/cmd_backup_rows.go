@@ -33,7 +33,7 @@ be decrypted.`,
 			return a.backups.ShowRows(cmd.Context(), opts)
 		},
 	}
-	a.repositoryFlags(cmd)
+	a.addRepositoryFlags(cmd)
 	cmd.Flags().StringVar(&opts.Source, "in", "", "search only this `VOLUME`, directory or dump")
 	cmd.Flags().BoolVar(&opts.All, "all", false, "show every count, including older ones")
 	return cmd

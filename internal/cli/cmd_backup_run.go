@@ -43,12 +43,12 @@ suspect, if copying it or deleting old ones failed, or if a service runs without
 			if !cmd.Flags().Changed("wait") {
 				opts.Wait = -1
 			}
-			return a.keepSummary(a.schedule.RunBackup(cmd.Context(), opts))
+			return a.storeSummary(a.schedule.RunBackup(cmd.Context(), opts))
 		},
 	}
 	a.varFlags(cmd)
-	a.journalFlag(cmd)
-	a.verboseFlag(cmd)
+	a.addJournalFlag(cmd)
+	a.addVerboseFlag(cmd)
 	flags := cmd.Flags()
 	durationVar(flags, &opts.Fresh, "fresh", 0, "skip the backup if the newest verified backup is younger than this")
 	durationVar(flags, &opts.Wait, "wait", 0,

@@ -26,8 +26,8 @@ Secret values are shown only with -reveal. Join tokens and keys are never shown.
 			return a.backups.ShowBackup(cmd.Context(), opts, args[0])
 		},
 	}
-	a.repositoryFlags(cmd)
-	a.jsonFlag(cmd)
+	a.addRepositoryFlags(cmd)
+	a.addJSONFlag(cmd)
 	cmd.Flags().BoolVar(&opts.Contents, "contents", true,
 		"decrypt the backup and list the names in it, if the keys are available")
 	cmd.Flags().BoolVar(&opts.All, "all", false, "list every volume, directory, image and table, not only the largest")

@@ -16,6 +16,6 @@ repository can't be reached.`,
 		ValidArgsFunction: completeLatest,
 		RunE:              func(cmd *cobra.Command, args []string) error { return a.backups.Unpin(cmd.Context(), args[0]) },
 	}
-	a.repositoryFlags(cmd)
+	a.addRepositoryFlags(cmd)
 	return cmd
 }

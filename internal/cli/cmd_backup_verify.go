@@ -44,9 +44,9 @@ A backup of an auto-locked swarm needs its unlock key: the one stored with it
 			return a.backups.VerifyBackup(cmd.Context(), args[0], level, on, readAll)
 		},
 	}
-	a.repositoryFlags(cmd)
-	a.jsonFlag(cmd)
-	a.journalFlag(cmd)
+	a.addRepositoryFlags(cmd)
+	a.addJSONFlag(cmd)
+	a.addJournalFlag(cmd)
 	cmd.Flags().StringVar(&level, "level", "",
 		"check up to `LEVEL`: objects, raft, plan or boot (default raft, if the keys are available)")
 	mayBe(cmd, "level", state.LevelObjects, state.LevelRaft, state.LevelPlan, state.LevelBoot)

@@ -104,7 +104,7 @@ func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) 
 	case missingSecret != nil:
 		return missingSecret
 	}
-	directory, err := directoryWithin(job.Workspace)
+	directory, err := workingDirInCheckout(job.Workspace)
 	if err != nil {
 		return err
 	}
@@ -136,8 +136,8 @@ func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) 
 	return runner.Run(ctx)
 }
 
-// directoryWithin returns the working directory relative to the root of the checkout.
-func directoryWithin(workspace string) (string, error) {
+// workingDirInCheckout returns the working directory relative to the root of the checkout.
+func workingDirInCheckout(workspace string) (string, error) {
 	current, err := syscall.Getwd() // unlike os.Getwd, without symbolic links
 	if err != nil {
 		return "", err

@@ -132,7 +132,7 @@ func (a *app) registerCompletions(cmd *cobra.Command) {
 			values, kinds := f.Annotations[fixedValuesAnnotation], f.Annotations[valueKindAnnotation]
 			switch placeholder, _ := pflag.UnquoteUsage(f); {
 			case len(kinds) > 0:
-				_ = cmd.RegisterFlagCompletionFunc(f.Name, a.completionOf(valueKind(kinds[0])))
+				_ = cmd.RegisterFlagCompletionFunc(f.Name, a.completionFunc(completionKind(kinds[0])))
 			case placeholder == "FILE":
 			case placeholder == "DIR":
 				_ = cmd.MarkFlagDirname(f.Name)

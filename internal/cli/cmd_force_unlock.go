@@ -42,7 +42,7 @@ a terminal, it asks for confirmation.`,
 			return a.operations.ForceUnlock(ctx, number)
 		},
 	}
-	a.repositoryFlags(cmd)
+	a.addRepositoryFlags(cmd)
 	cmd.Flags().BoolVar(&force, "force", false, "skip the confirmation")
 	return cmd
 }

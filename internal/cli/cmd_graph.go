@@ -40,9 +40,9 @@ dot is for Graphviz; mermaid is for markdown on GitHub and GitLab.`,
 		RunE: func(cmd *cobra.Command, args []string) error { return a.graph(cmd.Context(), w, format, args) },
 	}
 	a.varFlags(cmd)
-	a.lockFlag(cmd)
-	requestFlags(cmd, &w, "without FILE: ")
-	a.stateFlag(cmd, "without FILE: ")
+	a.addLockFlag(cmd)
+	addRequestFlags(cmd, &w, "without FILE: ")
+	a.addStateFlag(cmd, "without FILE: ")
 	cmd.Flags().StringVar(&format, "format", formatDot, "output `LANGUAGE`: dot or mermaid")
 	mayBe(cmd, "format", cobra.CompletionWithDesc(formatDot, "for Graphviz"), cobra.CompletionWithDesc(formatMermaid, "for markdown"))
 	return cmd

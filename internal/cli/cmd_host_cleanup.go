@@ -32,8 +32,8 @@ Exit status: 0, even if something is kept; 1 after an error.`,
 		},
 	}
 	a.varFlags(cmd)
-	a.lockTimeoutFlag(cmd)
-	a.journalFlag(cmd)
+	a.addLockTimeoutFlag(cmd)
+	a.addJournalFlag(cmd)
 	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "skip the confirmation")
 	cmd.Flags().BoolVar(&withoutCopy, "without-copy", false, "also delete data that may exist nowhere else")
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines; deletes only with -auto-approve")

@@ -32,7 +32,7 @@ type initFlags struct {
 	identity, newIdentity               string
 	ci, ciArchive                       string
 	recipients                          []string
-	nightFlags
+	scheduleFlags
 }
 
 // initFile is the one file that init writes.
@@ -98,7 +98,7 @@ the command again to add the keys of new hosts, or with -ci-archive to replace r
 	cmd.Flags().StringVar(&f.ci, "ci", "", "write a workflow for `FORGE`: github, gitlab, gitea or forgejo")
 	mayBe(cmd, "ci", pipeline.Forges...)
 	cmd.Flags().StringVar(&f.ciArchive, "ci-archive", "", "`URL` of the requeen archive that jobs install (default: this version's release for linux/amd64)")
-	f.add(cmd)
+	f.register(cmd)
 	return cmd
 }
 
@@ -114,16 +114,16 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	}
 	isNamed := cmd.Flags().Changed("name")
 	if !isNamed {
-		f.name = genericName
+		f.name = defaultClusterName
 	}
-	if err := cmp.Or(f.judge(), f.checkVariables(), roomFor(f.out)); err != nil {
+	if err := cmp.Or(f.judge(), f.validateVariableNames(), roomFor(f.out)); err != nil {
 		return err
 	}
-	schedule, err := f.plannedSchedule(f.repository)
+	schedule, err := f.parseSchedule(f.repository)
 	if err != nil {
 		return err
 	}
-	newKey, err := f.findRecipients()
+	newKey, err := f.resolveRecipients()
 	if err != nil {
 		return err
 	}
@@ -134,15 +134,15 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	if err != nil {
 		return err
 	}
-	in, err := a.survey(ctx, from, f)
+	in, err := a.discoverSwarm(ctx, from, f)
 	if err == nil {
-		err = f.complete(&in, schedule)
+		err = f.applyToInput(&in, schedule)
 	}
 	if err != nil {
 		return err
 	}
 	if !isNamed {
-		a.nameCluster(ctx, &in)
+		a.assignClusterName(ctx, &in)
 	}
 	made := a.adoptWithRepository(ctx, in, newKey != "")
 	if made.Diagnostics.HasErrors() {
@@ -155,7 +155,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	}
 	var used *status.Applications
 	if !in.ForRecovery {
-		st, err := a.look(ctx, in.Name, made.Config.Nodes, observe.Options{Storage: true, SizeTime: initSizeTime})
+		st, err := a.observeUndeclaredNodes(ctx, in.Name, made.Config.Nodes, observe.Options{Storage: true, SizeTime: initSizeTime})
 		if err != nil {
 			return err
 		}
@@ -341,7 +341,7 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 	a.Sayf("Wrote %s: the swarm %s with %s and %s.\n\n", path, made.Config.Cluster.ID, words.Count(managers, "manager", "managers"), words.Count(len(made.Config.Nodes)-managers, "worker", "workers"))
 	if !in.ForRecovery {
 		terminal.WideScreen(a.Out).FirstSources(used)
-		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, lastingAdvice(made.Config, managers)...)
+		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, oneTimeSetupAdvice(made.Config, managers)...)
 		if used != nil {
 			if d := status.FirstDownloads(made.Config, used); d.IsNotable() {
 				notes = append(notes, d.String())
@@ -360,7 +360,7 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 		fmt.Fprintf(a.Out, "  %d. "+format+"\n", append([]any{step}, args...)...)
 		step++
 	}
-	if note := repositoryNote(made.Config); note != "" {
+	if note := scheduleRepositoryAdvice(made.Config); note != "" {
 		a.Sayf("%s\n\n", note)
 	}
 	fmt.Fprintln(a.Out, "Next:")

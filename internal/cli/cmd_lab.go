@@ -33,17 +33,18 @@ or files.`,
 	return cmd
 }
 
-// labFlag returns the " -name NAME" flag that a suggested command needs to select a lab, or "" for the default lab.
-func labFlag(name string) string {
+// labNameArgument returns the " -name NAME" flag that a suggested command needs to select a lab, or "" for the default
+// lab.
+func labNameArgument(name string) string {
 	if name == lab.DefaultName {
 		return ""
 	}
 	return " -name " + name
 }
 
-// onLab returns a cobra RunE function that opens a lab and passes it to run. name points to the value of -name, which
-// is parsed later.
-func onLab(name *string, run func(*lab.Lab, *cobra.Command, []string) error) func(*cobra.Command, []string) error {
+// withOpenLab returns a cobra RunE function that opens a lab and passes it to run. name points to the value of -name,
+// which is parsed later.
+func withOpenLab(name *string, run func(*lab.Lab, *cobra.Command, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		l, err := lab.Open(*name)
 		if err != nil {

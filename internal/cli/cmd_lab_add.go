@@ -19,13 +19,13 @@ func newLabAddCommand() *cobra.Command {
 is given. It is added to the lab's SSH configuration, but not to its requeen configuration.`,
 		Example: "  requeen lab add -role manager\n  requeen lab add -role worker -suite trixie -join",
 		Args:    cobra.NoArgs,
-		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
+		RunE: withOpenLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
 			n, err := l.Add(cmd.Context(), o)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "Node %s is up at %s. To log in: requeen lab ssh%s %s\n", n.Name, n.Address,
-				labFlag(l.Name()), n.Name)
+				labNameArgument(l.Name()), n.Name)
 			return nil
 		}),
 	}

@@ -31,7 +31,7 @@ swarm, with the volume notes.
 The images are built once, from Debian's packages. Nothing is installed on this machine.`,
 		Example: "  requeen lab app\n  requeen lab app -blog -rows 2000000",
 		Args:    cobra.NoArgs,
-		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
+		RunE: withOpenLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
 			start := time.Now()
 			err := l.DeployShop(cmd.Context(), shop, func(line string) {
 				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%5.1f s  %s\n", time.Since(start).Seconds(), line)

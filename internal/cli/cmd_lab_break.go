@@ -30,11 +30,11 @@ func newLabBreakCommand() *cobra.Command {
              host with the same name and address`,
 		Example: "  requeen lab break m2 -how crash\n  requeen lab break m1 -how cut -from m2,m3\n  requeen lab break m3 -how clock -by -3h",
 		Args:    cobra.ExactArgs(1), ValidArgsFunction: completeLabNode,
-		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, args []string) error {
+		RunE: withOpenLab(&name, func(l *lab.Lab, cmd *cobra.Command, args []string) error {
 			if err := l.Break(cmd.Context(), args[0], lab.How(how), o); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "Node %s is broken: %s. To undo it: requeen lab heal%s %s\n", args[0], how, labFlag(l.Name()), args[0])
+			fmt.Fprintf(cmd.OutOrStdout(), "Node %s is broken: %s. To undo it: requeen lab heal%s %s\n", args[0], how, labNameArgument(l.Name()), args[0])
 			return nil
 		}),
 	}

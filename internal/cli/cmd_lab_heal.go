@@ -17,7 +17,7 @@ func newLabHealCommand() *cobra.Command {
 restored: the node runs again, but is in no swarm. lab reset restores the whole lab.`,
 		Example: "  requeen lab heal m2",
 		Args:    cobra.ExactArgs(1), ValidArgsFunction: completeLabNode,
-		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, args []string) error {
+		RunE: withOpenLab(&name, func(l *lab.Lab, cmd *cobra.Command, args []string) error {
 			if err := l.Heal(cmd.Context(), args[0]); err != nil {
 				return err
 			}

@@ -20,7 +20,7 @@ node.
 The proxy serves them on port 80 of m1, at /panel/, /wiki/ and /notes/.`,
 		Example: "  requeen lab up -managers 1 -workers 1\n  requeen lab panel",
 		Args:    cobra.NoArgs,
-		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
+		RunE: withOpenLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
 			printProgress := func(line string) { _, _ = fmt.Fprintln(cmd.ErrOrStderr(), line) }
 			if err := l.DeployPanel(cmd.Context(), printProgress); err != nil {
 				return err

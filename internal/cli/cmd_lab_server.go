@@ -13,7 +13,7 @@ func newLabServerCommand() *cobra.Command {
 	var name string
 	var server lab.Server
 	var megabytes int64
-	var night int
+	var day int
 	cmd := &cobra.Command{
 		Use:   "server",
 		Short: "Deploy an ordinary server with 20 applications",
@@ -29,10 +29,10 @@ The base images are built once, from Debian's packages. Nothing is installed on 
 machine.`,
 		Example: "  requeen lab up -managers 1 -workers 0\n  requeen lab server\n  requeen lab server -change 1",
 		Args:    cobra.NoArgs,
-		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
+		RunE: withOpenLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
 			server.Bytes = megabytes * 1e6
-			if night > 0 {
-				return l.ChangeServer(cmd.Context(), server, night)
+			if day > 0 {
+				return l.ChangeServer(cmd.Context(), server, day)
 			}
 			start := time.Now()
 			err := l.DeployServer(cmd.Context(), server, func(line string) {
@@ -55,7 +55,7 @@ machine.`,
 	opts.IntVar(&server.Sources, "sources", 60, "`NUMBER` of volumes and directories, besides those of the databases")
 	opts.Int64Var(&megabytes, "megabytes", 400, "`SIZE` of the files in all of them, in MB")
 	opts.IntVar(&server.Rows, "rows", 50_000, "`NUMBER` of rows in each new database")
-	opts.IntVar(&night, "change", 0,
+	opts.IntVar(&day, "change", 0,
 		"instead of deploying, rewrite 1 % of the files and rows to simulate `DAY` 1, 2, …; give the same sizes as before")
 	return cmd
 }

@@ -22,7 +22,7 @@ func newSnapshotCommand(use, short, long, done string, do func(*lab.Lab, context
 	cmd := &cobra.Command{
 		Use: use + " [SNAPSHOT]", Short: short, Long: long, Args: cobra.MaximumNArgs(1),
 		Example: "  requeen lab " + use + "\n  requeen lab " + use + " before-upgrade",
-		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, args []string) error {
+		RunE: withOpenLab(&name, func(l *lab.Lab, cmd *cobra.Command, args []string) error {
 			snapshot := lab.DefaultSnapshot
 			if len(args) == 1 {
 				snapshot = args[0]

@@ -22,7 +22,7 @@ Everything after NODE is the command.`,
 		Example:           "  requeen lab ssh m1\n  requeen lab ssh ops@m2 sudo systemctl status docker",
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: completeLabNode,
-		RunE: onLab(&name, func(l *lab.Lab, _ *cobra.Command, args []string) error {
+		RunE: withOpenLab(&name, func(l *lab.Lab, _ *cobra.Command, args []string) error {
 			argv, err := l.Command(args[0], args[1:]...)
 			if err != nil {
 				return err

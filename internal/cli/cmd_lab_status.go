@@ -21,7 +21,7 @@ func newLabStatusCommand() *cobra.Command {
 which nodes it is disconnected from.`,
 		Example: "  requeen lab status -json",
 		Args:    cobra.NoArgs,
-		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
+		RunE: withOpenLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
 			st, err := l.Status(cmd.Context())
 			if err != nil {
 				return err

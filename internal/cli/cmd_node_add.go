@@ -42,8 +42,8 @@ Exit status: 0, even if there is no node to add; 1 after an error.`,
 		},
 	}
 	a.varFlags(cmd)
-	a.lockTimeoutFlag(cmd)
-	a.journalFlag(cmd)
+	a.addLockTimeoutFlag(cmd)
+	a.addJournalFlag(cmd)
 	cmd.Flags().StringVar(&address, "ssh", "",
 		"reach the node at `ADDRESS`, written as [USER@]HOST[:PORT]; for one node only")
 	return cmd
@@ -59,7 +59,7 @@ func (a *app) addNodes(ctx context.Context, names []string, address string) erro
 				Detail: fmt.Sprintf("%q: %s.", address, err), Remedy: "write it as -ssh ops@10.0.0.23"}
 		}
 	}
-	files, err := a.nodeFiles(ctx, names, target)
+	files, err := a.buildNodeFiles(ctx, names, target)
 	if err != nil {
 		return err
 	}
@@ -67,19 +67,19 @@ func (a *app) addNodes(ctx context.Context, names []string, address string) erro
 		_, _ = fmt.Fprintln(a.Out, "There is no node to add.")
 		return nil
 	}
-	return a.keepSummary(a.schedule.AddNodes(ctx, files))
+	return a.storeSummary(a.schedule.AddNodes(ctx, files))
 }
 
-// nodeFiles observes the nodes that are to be added, and returns a configuration file with a node block for each.
+// buildNodeFiles observes the nodes that are to be added, and returns a configuration file with a node block for each.
 // target is the parsed value of -ssh, and is the zero value without that flag.
-func (a *app) nodeFiles(ctx context.Context, names []string, target schema.Target) (files []schedule.NodeFile, err error) {
+func (a *app) buildNodeFiles(ctx context.Context, names []string, target schema.Target) (files []schedule.NodeFile, err error) {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
 	declared, undeclared, err := a.schedule.UndeclaredNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	chosen, err := a.chooseNodes(declared, undeclared, names)
+	chosen, err := a.selectUndeclaredNodes(declared, undeclared, names)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (a *app) nodeFiles(ctx context.Context, names []string, target schema.Targe
 	}
 	cfg := schema.Config{Cluster: declared.Cluster, Nodes: slices.Clone(declared.Nodes)}
 	for _, n := range chosen {
-		made, err := a.adoptNode(ctx, &cfg, *n, target)
+		made, err := a.buildNodeBlock(ctx, &cfg, *n, target)
 		if err != nil {
 			return nil, err
 		}
@@ -106,9 +106,9 @@ func (a *app) nodeFiles(ctx context.Context, names []string, target schema.Targe
 	return files, nil
 }
 
-// chooseNodes returns the undeclared nodes whose hostnames or IDs are in names. If names is empty, it returns all
-// undeclared nodes that are not down.
-func (a *app) chooseNodes(
+// selectUndeclaredNodes returns the undeclared nodes whose hostnames or IDs are in names. If names is empty, it
+// returns all undeclared nodes that are not down.
+func (a *app) selectUndeclaredNodes(
 	cfg *schema.Config, undeclared []*state.SwarmNode, names []string,
 ) (chosen []*state.SwarmNode, err error) {
 	hostnames := make([]string, len(undeclared))
@@ -148,8 +148,8 @@ func (a *app) chooseNodes(
 	return chosen, nil
 }
 
-// adoptNode logs in to an undeclared swarm node, verifies that the host is that node, and returns its node block.
-func (a *app) adoptNode(
+// buildNodeBlock logs in to an undeclared swarm node, verifies that the host is that node, and returns its node block.
+func (a *app) buildNodeBlock(
 	ctx context.Context, cfg *schema.Config, n state.SwarmNode, target schema.Target,
 ) (initialize.Adopted, error) {
 	name, login := initialize.Name(cfg, n), initialize.Login(cfg, n)
@@ -165,18 +165,18 @@ func (a *app) adoptNode(
 	if login.SSH.Host == "" {
 		return refuse("", "The swarm does not know its address", "")
 	}
-	st, login, err := a.observeFrom(ctx, cfg.Cluster.Name, login)
+	st, login, err := a.observeWithSudoFallback(ctx, cfg.Cluster.Name, login)
 	if err != nil {
 		return initialize.Adopted{}, err
 	}
-	h, retry := st.Host(fromNode), login
+	h, retry := st.Host(placeholderNodeName), login
 	retry.SSH.Port = initialize.OtherPort(cfg, n)
 	if target.Host == "" && h.Looked != state.Present && retry.SSH != login.SSH {
-		if st, retry, err = a.observeFrom(ctx, cfg.Cluster.Name, retry); err != nil {
+		if st, retry, err = a.observeWithSudoFallback(ctx, cfg.Cluster.Name, retry); err != nil {
 			return initialize.Adopted{}, err
 		}
-		if initialize.IsBetterPort(*st.Host(fromNode), *h) {
-			h, login = st.Host(fromNode), retry
+		if initialize.IsBetterPort(*st.Host(placeholderNodeName), *h) {
+			h, login = st.Host(placeholderNodeName), retry
 		}
 	}
 	if p := cmp.Or(h.Problem, h.SwarmDir.Problem, h.Engine.Problem); p != nil {

@@ -42,7 +42,7 @@ Exit status: 0 if every service accepted its message; 1 otherwise.`,
 		},
 	}
 	a.varFlags(cmd)
-	a.journalFlag(cmd)
+	a.addJournalFlag(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&opts.On, "on", "", "for schedules: this machine is `NODE`")
 	flags.StringVar(&opts.Given, "given", "", "for schedules: read values of env() and -var from `DIR`")

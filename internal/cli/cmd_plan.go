@@ -85,20 +85,22 @@ func newPlanCommand(a *app) *cobra.Command {
   requeen plan -refresh-only -detailed-exitcode
   requeen -chdir=clusters/prod plan -detailed-exitcode`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.told(a.operations.Plan(cmd.Context(), opts)) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.writeErrorAsJSON(a.operations.Plan(cmd.Context(), opts))
+		},
 	}
 	a.varFlags(cmd)
-	a.journalFlag(cmd)
-	a.timeoutFlag(cmd)
-	a.lockFlag(cmd)
-	requestFlags(cmd, &opts.Request, "")
-	a.compactFlag(cmd)
-	a.verboseFlag(cmd)
+	a.addJournalFlag(cmd)
+	a.addTimeoutFlag(cmd)
+	a.addLockFlag(cmd)
+	addRequestFlags(cmd, &opts.Request, "")
+	a.addCompactWarningsFlag(cmd)
+	a.addVerboseFlag(cmd)
 	cmd.Flags().StringVar(&opts.Out, "out", "", "save the plan in `FILE`, for show and apply")
-	a.stateFlag(cmd, "")
+	a.addStateFlag(cmd, "")
 	cmd.Flags().BoolVar(&opts.RefreshOnly, "refresh-only", false, "only show differences from the configuration")
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=plan-stream)")
 	cmd.Flags().BoolVar(&opts.DetailedExitCode, "detailed-exitcode", false, "exit with 2 if there are steps")
-	a.questionsFlag(cmd)
+	a.addInputFlag(cmd)
 	return cmd
 }

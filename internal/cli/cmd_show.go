@@ -54,7 +54,7 @@ Nothing is contacted, and no configuration is needed.
 	cmd.Flags().StringVar(&format, "format", formatHuman, "print as `FORMAT`: human, json, markdown or html")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "short for -format=json")
 	cmd.Flags().StringVar(&howToApply, "how-to-apply", "", "in markdown, print `TEXT` in place of the apply command")
-	a.verboseFlag(cmd)
+	a.addVerboseFlag(cmd)
 	mayBe(cmd, "format", cobra.CompletionWithDesc(formatHuman, "as plan prints it"), cobra.CompletionWithDesc(formatMarkdown, "for a pull request"),
 		cobra.CompletionWithDesc(formatHTML, "one page that loads nothing"), cobra.CompletionWithDesc(formatJSON, "the plan document"))
 	return cmd

@@ -32,8 +32,8 @@ checked, 2 problems.`,
 		},
 	}
 	a.varFlags(cmd)
-	a.journalFlag(cmd)
-	a.timeoutFlag(cmd)
+	a.addJournalFlag(cmd)
+	a.addTimeoutFlag(cmd)
 	t := &opts.Thresholds
 	flags := cmd.Flags()
 	flags.BoolVar(&a.JSON, "json", false, "print JSON (with -watch one line per check)")

@@ -27,10 +27,10 @@ Exit status: 0 after Ctrl-C; 1 if the page can't be served.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.backups.ServeUI(cmd.Context(), opts) },
 	}
 	a.varFlags(cmd)
-	a.journalFlag(cmd)
-	a.timeoutFlag(cmd)
+	a.addJournalFlag(cmd)
+	a.addTimeoutFlag(cmd)
 	cmd.Flags().StringVar(&opts.Listen, "listen", "127.0.0.1:0",
 		"serve on `ADDRESS`, which must be a loopback address; port 0 picks a free port")
-	offFlag(cmd, &opts.NoBrowser, "browser", "open the page in the browser")
+	addNegatedBoolFlag(cmd, &opts.NoBrowser, "browser", "open the page in the browser")
 	return cmd
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// asOfFlags adds -as-of to the commands that read backups.
-func (a *app) asOfFlags(root *cobra.Command) {
+// addAsOfFlags adds -as-of to the commands that read backups.
+func (a *app) addAsOfFlags(root *cobra.Command) {
 	commands := []string{
 		"plan", "apply", "status", "ui", "backup list", "backup show", "backup verify", "backup drill", "backup get",
 		"backup diff", "backup copy", "backup find", "backup rows", "backup files", "backup dump",

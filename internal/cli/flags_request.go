@@ -11,51 +11,51 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// requestFlags adds the flags that select what to plan, such as -backup and -restore. when is a prefix for their help
-// texts, such as "without FILE: ".
-func requestFlags(cmd *cobra.Command, w *planning.Request, when string) {
-	cmd.Flags().BoolVar(&w.Backup, "backup", false, when+"make all backups now, even if they are not due")
-	cmd.Flags().BoolVar(&w.Create, "create", false,
-		when+"create the declared swarm from empty hosts, if the cluster has no backups")
-	cmd.Flags().StringVar(&w.Restore, "restore", "",
-		when+"restore the backup `ID`, or latest, or the newest before a time such as yesterday or 3d; "+
+// addRequestFlags adds the flags that select what to plan, such as -backup and -restore. helpPrefix is a prefix for
+// their help texts, such as "without FILE: ".
+func addRequestFlags(cmd *cobra.Command, request *planning.Request, helpPrefix string) {
+	cmd.Flags().BoolVar(&request.Backup, "backup", false, helpPrefix+"make all backups now, even if they are not due")
+	cmd.Flags().BoolVar(&request.Create, "create", false,
+		helpPrefix+"create the declared swarm from empty hosts, if the cluster has no backups")
+	cmd.Flags().StringVar(&request.Restore, "restore", "",
+		helpPrefix+"restore the backup `ID`, or latest, or the newest before a time such as yesterday or 3d; "+
 			"recovery.allow must permit restore")
-	cmd.Flags().BoolVar(&w.CutOver, "cut-over", false,
-		when+"stop the applications, and start them on the nodes that they move to (replaces, takes)")
-	cmd.Flags().StringVar(&w.Onto, "onto", "",
+	cmd.Flags().BoolVar(&request.CutOver, "cut-over", false,
+		helpPrefix+"stop the applications, and start them on the nodes that they move to (replaces, takes)")
+	cmd.Flags().StringVar(&request.Onto, "onto", "",
 		"with -restore: restore on the manager `NODE` (default recovery.restore_onto, or the backup's own manager)")
-	cmd.Flags().StringSliceVar(&w.Only, "only", nil,
+	cmd.Flags().StringSliceVar(&request.Only, "only", nil,
 		"with -restore: restore only these `PARTS`: application.NAME (rolls back its specs, images and data), "+
 			"swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME or container.NAME. "+
 			"Use NAME@NODE if several nodes have the name, and volume.OLD=NEW or directory./OLD=/NEW to "+
 			"restore to another location. To restore objects into a running swarm: secret.NAME, "+
 			"config.NAME, network.NAME, service.NAME, stack.NAME or missing. * is a wildcard")
-	cmd.Flags().StringSliceVar(&w.Exclude, "exclude", nil, when+"don't restore these `PARTS` (names as in -only)")
-	cmd.Flags().BoolVar(&w.SkipBackup, "skip-backup", false,
+	cmd.Flags().StringSliceVar(&request.Exclude, "exclude", nil, helpPrefix+"don't restore these `PARTS` (names as in -only)")
+	cmd.Flags().BoolVar(&request.SkipBackup, "skip-backup", false,
 		"with -only=application.NAME: skip the backup before the rollback, which then can't be undone")
-	cmd.Flags().StringArrayVar(&w.Files, "files", nil,
+	cmd.Flags().StringArrayVar(&request.Files, "files", nil,
 		"with -restore and one volume or directory in -only: restore only this file or folder, "+
 			"without stopping anything; `PATH` is relative to that volume or directory; may be repeated")
-	cmd.Flags().StringArrayVar(&w.Targets, "target", nil,
-		when+"plan only for `TARGET`: a node's name or backup.NAME; may be repeated")
+	cmd.Flags().StringArrayVar(&request.Targets, "target", nil,
+		helpPrefix+"plan only for `TARGET`: a node's name or backup.NAME; may be repeated")
 	mayBe(cmd, "restore", cobra.CompletionWithDesc("latest", "the newest verified backup"))
-	kinds := map[string]valueKind{"only": partValues, "exclude": partValues, "target": targetValues, "onto": managerValues}
+	kinds := map[string]completionKind{"only": partValues, "exclude": partValues, "target": targetValues, "onto": managerValues}
 	for flag, kind := range kinds {
 		annotateFlag(cmd, flag, valueKindAnnotation, string(kind))
 	}
 }
 
-// valueKind identifies which values shell completion offers for a flag.
-type valueKind string
+// completionKind identifies which values shell completion offers for a flag.
+type completionKind string
 
 const (
-	partValues    valueKind = "parts"
-	targetValues  valueKind = "targets"
-	managerValues valueKind = "managers"
+	partValues    completionKind = "parts"
+	targetValues  completionKind = "targets"
+	managerValues completionKind = "managers"
 )
 
-// completeParts completes the last item of the comma-separated list in -only or -exclude.
-func completeParts(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+// completeRestoreParts completes the last item of the comma-separated list in -only or -exclude.
+func completeRestoreParts(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 	before := typed[:strings.LastIndex(typed, ",")+1]
 	if strings.Contains(typed[len(before):], "=") {
 		return cobra.AppendActiveHelp(nil, "Type the new name or path, without its kind"),
@@ -69,14 +69,14 @@ func completeParts(_ *cobra.Command, _ []string, typed string) ([]string, cobra.
 	return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 }
 
-// completionOf returns the shell completion function for a kind of flag value. The function offers no nodes or backups
+// completionFunc returns the shell completion function for a kind of flag value. The function offers no nodes or backups
 // if the configuration does not load.
-func (a *app) completionOf(kind valueKind) cobra.CompletionFunc {
+func (a *app) completionFunc(kind completionKind) cobra.CompletionFunc {
 	if kind == partValues {
-		return completeParts
+		return completeRestoreParts
 	}
 	return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		if a.enter() != nil {
+		if a.changeDirectory() != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		switch cfg, _ := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: a.Environ()}); {

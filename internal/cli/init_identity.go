@@ -8,9 +8,9 @@ import (
 	"github.com/requeen/requeen/internal/repository/encryption"
 )
 
-// findRecipients fills in f.recipients from the identity. For -new-identity it generates an identity, and returns the
+// resolveRecipients fills in f.recipients from the identity. For -new-identity it generates an identity, and returns the
 // contents of its file, which the caller writes once nothing else can fail. Otherwise it returns "".
-func (f *initFlags) findRecipients() (newKey string, err error) {
+func (f *initFlags) resolveRecipients() (newKey string, err error) {
 	if f.newIdentity == "" {
 		if f.identity != "" && len(f.recipients) == 0 {
 			// The identity file may be on another machine. The user then has to fill in the recipients.

@@ -17,19 +17,20 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// genericName is the placeholder for the cluster's name until init has chosen one, and the fallback if it finds none.
-const genericName = "swarm"
+// defaultClusterName is the placeholder for the cluster's name until init has chosen one, and the fallback if it finds
+// none.
+const defaultClusterName = "swarm"
 
-// nameLookupTime limits how long init searches the repository for the swarm's existing backups.
-const nameLookupTime = time.Minute
+// nameLookupTimeout limits how long init searches the repository for the swarm's existing backups.
+const nameLookupTimeout = time.Minute
 
-// nameCluster sets in.Name when init runs without -name, and tells the user if the name is new.
-func (a *app) nameCluster(ctx context.Context, in *initialize.Input) {
-	ctx, cancel := context.WithTimeout(ctx, nameLookupTime)
+// assignClusterName sets in.Name when init runs without -name, and tells the user if the name is new.
+func (a *app) assignClusterName(ctx context.Context, in *initialize.Input) {
+	ctx, cancel := context.WithTimeout(ctx, nameLookupTimeout)
 	defer cancel()
 	// The error is ignored here, because adoptWithRepository reports an unusable repository.
 	stored, _ := backup.StoredClusters(ctx, cmp.Or(in.Repository, initialize.DefaultRepository), "")
-	in.Name, in.IsUnused = clusterName(*in, initialize.Config(*in).Config.Cluster.ID, stored)
+	in.Name, in.IsUnused = chooseClusterName(*in, initialize.Config(*in).Config.Cluster.ID, stored)
 	if !in.IsUnused {
 		return
 	}
@@ -43,10 +44,10 @@ func (a *app) nameCluster(ctx context.Context, in *initialize.Input) {
 	}
 }
 
-// clusterName returns the cluster name that the swarm's backups or its installed schedule use, or else a new name. A
-// new name has a random suffix for two reasons: rented servers often share hostnames, and retention must not prune
-// another cluster's backups on a disk that is mounted later.
-func clusterName(in initialize.Input, swarmID string, stored []backup.StoredCluster) (name string, isNew bool) {
+// chooseClusterName returns the cluster name that the swarm's backups or its installed schedule use, or else a new
+// name. A new name has a random suffix for two reasons: rented servers often share hostnames, and retention must not
+// prune another cluster's backups on a disk that is mounted later.
+func chooseClusterName(in initialize.Input, swarmID string, stored []backup.StoredCluster) (name string, isNew bool) {
 	for _, c := range stored {
 		if swarmID != "" && c.Newest.SwarmID == swarmID {
 			return c.Name, false
@@ -62,11 +63,11 @@ func clusterName(in initialize.Input, swarmID string, stored []backup.StoredClus
 	}
 	// Hosts record an interrupted recovery under the cluster's name, so a second init must choose the same name.
 	if in.ForRecovery && len(stored) == 0 {
-		return genericName, false
+		return defaultClusterName, false
 	}
 	name, _, _ = strings.Cut(in.Hosts[in.FromID].Hostname, ".")
 	if !schema.IsName(name) {
-		name = genericName
+		name = defaultClusterName
 	}
 	return strings.ToLower(fmt.Sprintf("%.30s-%.4s", name, rand.Text())), true
 }

@@ -29,7 +29,7 @@ func TestClusterName(t *testing.T) {
 		"another swarm has its name": {host: scheduled, stored: backupsOf("other"), want: `vps-\w{4}`, isNew: true},
 		"a recovery from the disks":  {forRecovery: true, want: "swarm"},
 	} {
-		name, isNew := clusterName(initialize.Input{FromID: "n", Hosts: map[string]state.Host{"n": c.host}, ForRecovery: c.forRecovery}, "own", c.stored)
+		name, isNew := chooseClusterName(initialize.Input{FromID: "n", Hosts: map[string]state.Host{"n": c.host}, ForRecovery: c.forRecovery}, "own", c.stored)
 		if !regexp.MustCompile("^"+c.want+"$").MatchString(name) || isNew != c.isNew {
 			t.Errorf("%s: %q, new: %t", title, name, isNew)
 		}

@@ -69,10 +69,10 @@ type app struct {
 }
 
 func newApp(in io.Reader, out, errOut io.Writer) *app {
-	return newAppWith(workspace.SystemDependencies(), in, out, errOut)
+	return newAppWithDependencies(workspace.SystemDependencies(), in, out, errOut)
 }
 
-func newAppWith(dependencies workspace.Dependencies, in io.Reader, out, errOut io.Writer) *app {
+func newAppWithDependencies(dependencies workspace.Dependencies, in io.Reader, out, errOut io.Writer) *app {
 	ws := workspace.New(workspace.Options{Terminal: terminal.Terminal{In: in, Out: out, Err: errOut},
 		Dependencies: dependencies, Version: version, LintConfig: notify.ConfigWarnings})
 	runner := workflow.NewRunner(ws)
@@ -95,23 +95,23 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 
 // Run executes one command line with the given dependencies, and returns its exit status.
 func Run(ctx context.Context, dependencies workspace.Dependencies, args []string, in io.Reader, out, errOut io.Writer) int {
-	a := newAppWith(dependencies, in, out, errOut)
+	a := newAppWithDependencies(dependencies, in, out, errOut)
 	defer a.Close()
 	root := newRootCommand(a)
 	root.SetIn(in)
 	root.SetOut(out)
 	root.SetErr(errOut)
-	return a.finish(a.execute(ctx, root, args))
+	return a.reportResult(a.execute(ctx, root, args))
 }
 
-// keepSummary stores a command's summary, which finish prints after any error, and returns err unchanged.
-func (a *app) keepSummary(s summary.Summary, err error) error {
+// storeSummary stores a command's summary, which reportResult prints after any error, and returns err unchanged.
+func (a *app) storeSummary(s summary.Summary, err error) error {
 	a.summary = s
 	return err
 }
 
-// finish prints a command's error and its summary, and returns its exit status.
-func (a *app) finish(err error) int {
+// reportResult prints a command's error and its summary, and returns its exit status.
+func (a *app) reportResult(err error) int {
 	switch {
 	case err == nil, errors.As(err, new(terminal.ExitStatus)): // there is no error, or the command has printed it
 	case errors.Is(err, apply.ErrInterrupted):
@@ -161,10 +161,10 @@ If the swarm is lost: requeen explain recovery`,
 		if cmd.Flags().Lookup("as-of") == nil || a.AsOf != "" {
 			a.Arguments = nil
 		}
-		if err := a.enter(); err != nil {
+		if err := a.changeDirectory(); err != nil {
 			return err
 		}
-		return a.logs()
+		return a.startDebugLog()
 	}
 	root.PersistentFlags().Var(noColorFlag{}, "no-color", "disable colours (the same as NO_COLOR=1)")
 	root.PersistentFlags().Lookup("no-color").NoOptDefVal = "true"
@@ -198,13 +198,13 @@ If the swarm is lost: requeen explain recovery`,
 		newCompletionCommand(a),
 		newVersionCommand(a),
 	)
-	a.asOfFlags(root)
+	a.addAsOfFlags(root)
 	finishHelp(root)
 	return root
 }
 
-// enter changes the process's working directory to the value of -chdir, if that flag is set.
-func (a *app) enter() error {
+// changeDirectory changes the process's working directory to the value of -chdir, if that flag is set.
+func (a *app) changeDirectory() error {
 	if a.Chdir == "" {
 		return nil
 	}
@@ -239,10 +239,10 @@ func flagError(cmd *cobra.Command, err error) error {
 	}
 }
 
-// told also writes err to standard output as JSON lines if -json is set, because programs that read the stream do not
-// read standard error. It skips an interrupt, which has its own event, and a bare exit status. It returns err, joined
-// with any error from writing.
-func (a *app) told(err error) error {
+// writeErrorAsJSON also writes err to standard output as JSON lines if -json is set, because programs that read the
+// stream do not read standard error. It skips an interrupt, which has its own event, and a bare exit status. It
+// returns err, joined with any error from writing.
+func (a *app) writeErrorAsJSON(err error) error {
 	if !a.JSON || err == nil {
 		return err
 	}
@@ -255,8 +255,8 @@ func (a *app) told(err error) error {
 	return err
 }
 
-// logs starts the debug log that RQ_LOG asks for, if any. A log file stays open until the process exits.
-func (a *app) logs() error {
+// startDebugLog starts the debug log that RQ_LOG asks for, if any. A log file stays open until the process exits.
+func (a *app) startDebugLog() error {
 	name := a.Getenv("RQ_LOG")
 	switch strings.ToLower(name) {
 	case "", "0", "false", "off":

@@ -125,7 +125,7 @@ func (v planView) conditions() layout.Block {
 // total returns the plan in one line.
 func (v planView) total() layout.Block {
 	count := func(risk plan.Risk) int {
-		return lists.Count(v.Steps, func(s plan.Step) bool { return v.risk(s) == risk })
+		return lists.Count(v.Steps, func(s plan.Step) bool { return v.displayedRisk(s) == risk })
 	}
 	total, deleted := layout.Paragraph{Label: "Plan"}, 0
 	for _, s := range v.Steps {

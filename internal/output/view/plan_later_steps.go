@@ -35,7 +35,7 @@ func laterSteps(p *plan.Plan) (steps []laterStep) {
 	}
 	byApplications := func(b document.FollowingBackup) string { return strings.Join(b.Only, ",") }
 	for _, group := range words.Alike(p.FollowingBackups(), byApplications) {
-		steps = append(steps, backupStep(p, group))
+		steps = append(steps, laterBackupStep(p, group))
 	}
 	if len(steps) > 0 && len(p.BackupStops) > 0 {
 		subject := words.Plural(len(steps), "This backup stops ", "These backups stop ")
@@ -43,7 +43,7 @@ func laterSteps(p *plan.Plan) (steps []laterStep) {
 		last.details = append(last.details, subject+words.Some(p.BackupStops)+" while the data is read.")
 	}
 	if len(p.LaterSchedules) > 0 {
-		steps = append(steps, scheduleStep(p))
+		steps = append(steps, laterScheduleStep(p))
 	}
 	for i := range steps {
 		steps[i].number = len(p.Steps) + i + 1
@@ -51,10 +51,10 @@ func laterSteps(p *plan.Plan) (steps []laterStep) {
 	return steps
 }
 
-// backupStep returns the laterStep for backups that one run makes together. backups must not be empty.
-func backupStep(p *plan.Plan, backups []document.FollowingBackup) laterStep {
+// laterBackupStep returns the laterStep for backups that one run makes together. backups must not be empty.
+func laterBackupStep(p *plan.Plan, backups []document.FollowingBackup) laterStep {
 	s := laterStep{kind: laterBackup, blocks: lists.Map(backups, func(b document.FollowingBackup) string { return b.Block })}
-	s.nodes, s.action = "-", "make "+backupBlocks(s.blocks)
+	s.nodes, s.action = "-", "make "+describeBackupBlocks(s.blocks)
 	if only := backups[0].Only; len(only) > 0 {
 		s.action = "back up " + words.Some(only)
 	}
@@ -64,8 +64,8 @@ func backupStep(p *plan.Plan, backups []document.FollowingBackup) laterStep {
 	return s
 }
 
-// scheduleStep returns the laterStep that installs the schedules after the plan's own steps.
-func scheduleStep(p *plan.Plan) laterStep {
+// laterScheduleStep returns the laterStep that installs the schedules after the plan's own steps.
+func laterScheduleStep(p *plan.Plan) laterStep {
 	s := laterStep{kind: laterSchedule}
 	var nodes []string
 	for _, l := range p.LaterSchedules {
@@ -73,14 +73,14 @@ func scheduleStep(p *plan.Plan) laterStep {
 		s.details = append(s.details, l.Text)
 		nodes = lists.AppendNew(nodes, l.Node)
 	}
-	s.nodes, s.action = someOf(nodes), "schedule "+backupBlocks(s.blocks)
+	s.nodes, s.action = someOf(nodes), "schedule "+describeBackupBlocks(s.blocks)
 	if p.Request != nil && p.Request.NoLock {
-		s.action = "check the schedule of " + backupBlocks(s.blocks)
+		s.action = "check the schedule of " + describeBackupBlocks(s.blocks)
 	}
 	return s
 }
 
-// backupBlocks returns the names of backup blocks with their kind, as in `backups "a" and "b"`.
-func backupBlocks(names []string) string {
+// describeBackupBlocks returns the names of backup blocks with their kind, as in `backups "a" and "b"`.
+func describeBackupBlocks(names []string) string {
 	return words.Plural(len(names), "backup ", "backups ") + words.List(words.Quoted(names))
 }

@@ -16,19 +16,20 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// weakens is shown in place of the risk of an otherwise safe step that reduces the protection of backups.
-const weakens plan.Risk = "weakens"
+// riskWeakensProtection is shown in place of the risk of an otherwise safe step that reduces the protection of backups.
+const riskWeakensProtection plan.Risk = "weakens"
 
 var riskTones = map[plan.Risk]layout.Tone{
-	plan.Interrupts: layout.Warning, weakens: layout.Warning, plan.Deletes: layout.Critical, plan.Destructive: layout.Critical,
+	plan.Interrupts: layout.Warning, riskWeakensProtection: layout.Warning,
+	plan.Deletes: layout.Critical, plan.Destructive: layout.Critical,
 }
 
-// risk returns the risk to show for a step, which can differ from the risk in the plan file.
-func (v planView) risk(step plan.Step) plan.Risk {
+// displayedRisk returns the risk to show for a step, which can differ from the risk in the plan file.
+func (v planView) displayedRisk(step plan.Step) plan.Risk {
 	isOfItsBlock := func(c plan.ProtectionChange) bool { return c.Less && c.Backup == step.Schedule.Backup }
 	switch {
 	case step.Risk == plan.Safe && step.Schedule != nil && slices.ContainsFunc(v.Protection, isOfItsBlock):
-		return weakens
+		return riskWeakensProtection
 	case !v.isVerbose && step.Purpose() == document.ForRecovery && isOntoEmptyHosts(v.Plan, v.approvals):
 		return plan.Safe // the hosts are empty, so nothing is stopped or replaced
 	}
@@ -64,8 +65,8 @@ func (v planView) stepTitles() []stepTitle {
 // stepCount returns the number of steps on screen, including the backups and schedules that apply runs afterwards.
 func (v planView) stepCount() int { return len(v.Steps) + len(laterSteps(v.Plan)) }
 
-// stepName returns the first cell of a step's row: its right-aligned number and its kind.
-func (v planView) stepName(number int, kind string) string {
+// numberedStepLabel returns the first cell of a step's row: its right-aligned number and its kind.
+func (v planView) numberedStepLabel(number int, kind string) string {
 	return fmt.Sprintf("%*d. %s", len(strconv.Itoa(v.stepCount())), number, kind)
 }
 
@@ -86,11 +87,11 @@ func (v planView) stepTable() layout.Table {
 // share one row, unless the output is verbose.
 func (v planView) stepGroups() (groups [][]plan.Step) {
 	for _, group := range words.Alike(v.Steps, func(step plan.Step) string {
-		action := v.action(step)
+		action := v.describeAction(step)
 		if isSourceStep(step) {
 			action = words.AnyNode(action, sourceID(step))
 		}
-		return fmt.Sprintln(step.Kind, v.risk(step), action, v.stepDetails(step))
+		return fmt.Sprintln(step.Kind, v.displayedRisk(step), action, v.stepDetails(step))
 	}) {
 		if len(group) > fewSteps && !v.isVerbose {
 			groups = append(groups, group)
@@ -104,7 +105,7 @@ func (v planView) stepGroups() (groups [][]plan.Step) {
 
 // groupTitle returns the title of the row for one step, or for several similar ones.
 func (v planView) groupTitle(group []plan.Step) stepTitle {
-	step, action := group[0], v.action(group[0])
+	step, action := group[0], v.describeAction(group[0])
 	if len(group) > 1 && isSourceStep(step) {
 		action = strings.Replace(action, sourceID(step), kindCounts(lists.Map(group, restoredSource)), 1)
 	}
@@ -113,11 +114,11 @@ func (v planView) groupTitle(group []plan.Step) stepTitle {
 
 func (v planView) laterStepRow(s laterStep) layout.Row {
 	details := lists.Map(s.details, func(text string) layout.Block { return layout.Paragraph{Text: plain(text)} })
-	return layout.Row{Cells: []string{v.stepName(s.number, string(s.kind)), s.nodes, s.action}, Details: details}
+	return layout.Row{Cells: []string{v.numberedStepLabel(s.number, string(s.kind)), s.nodes, s.action}, Details: details}
 }
 
 func (v planView) stepRow(group []plan.Step) layout.Row {
-	step, title, risk := group[0], v.groupTitle(group), v.risk(group[0])
+	step, title, risk := group[0], v.groupTitle(group), v.displayedRisk(group[0])
 	var remarks []string
 	if len(group) > 1 {
 		remarks = append(remarks, words.Count(len(group), "step", "steps"))
@@ -132,20 +133,20 @@ func (v planView) stepRow(group []plan.Step) layout.Row {
 	if isShortened := len(nodes) > fewSteps; isShortened && (risk != plan.Safe || v.isVerbose) {
 		details = append(details, layout.Paragraph{Label: "Nodes", Text: strings.Join(nodes, ", ")})
 	}
-	name := v.stepName(step.ID, string(step.Kind))
+	name := v.numberedStepLabel(step.ID, string(step.Kind))
 	return layout.Row{Cells: []string{name, title.nodes, title.action}, Tone: riskTones[risk], Details: details}
 }
 
 // stepDetails returns what must be reviewed with a step: its side effects, the commands that it runs, and its sources.
 func (v planView) stepDetails(step plan.Step) []layout.Block {
-	text := v.notice(step)
+	text := v.sideEffectNotice(step)
 	if v.isVerbose {
 		text = step.Reason + "\nThen " + DescribeMargin(step.Margin) + "."
 		if codes := stepHazards(v.Plan, step.ID); len(codes) > 0 {
 			text += " See " + words.List(codes) + "."
 		}
 	} else if step.Kind == plan.ArchiveData && step.Data != nil {
-		text = databaseMethods(step.Data.Sources)
+		text = describeDatabaseMethods(step.Data.Sources)
 	} else if v.shortAction(step) == "" {
 		_, text, _ = strings.Cut(step.Reason, ". ")
 	}
@@ -172,17 +173,17 @@ func (v planView) stepDetails(step plan.Step) []layout.Block {
 	return append(append(details, v.foundSources(step), v.retention(step.Prune)), v.figures[step.ID]...)
 }
 
-// coveredSentences maps each kind of step that can have a notice to the number of sentences at the start of its reason
-// that only repeat the step's row and the diff.
-var coveredSentences = map[plan.Kind]int{
+// redundantSentenceCounts maps each kind of step that can have a notice to the number of sentences at the start of its
+// reason that only repeat the step's row and the diff.
+var redundantSentenceCounts = map[plan.Kind]int{
 	plan.StopOld: 0, plan.StartNew: 0, plan.RetireOld: 0,
 	plan.Adapt: 1, plan.Rebalance: 2, plan.RestoreVolume: 2, plan.UpdateService: 2, plan.Prepare: 3,
 }
 
-// notice returns the description of a step's side effects, or "". Plans from earlier releases have no Notice field, so
-// their side effects are taken from the end of the reason.
-func (v planView) notice(step plan.Step) string {
-	covered, canHaveNotice := coveredSentences[step.Kind]
+// sideEffectNotice returns the description of a step's side effects, or "". Plans from earlier releases have no Notice
+// field, so their side effects are taken from the end of the reason.
+func (v planView) sideEffectNotice(step plan.Step) string {
+	covered, canHaveNotice := redundantSentenceCounts[step.Kind]
 	if isCurrent := v.Request != nil || step.Notice != ""; isCurrent || !canHaveNotice {
 		return step.Notice
 	}
@@ -197,8 +198,8 @@ func commandText(label, command string) string {
 
 func commandLine(args []string) string { return strings.Join(lists.Map(args, words.Argument), " ") }
 
-// databaseMethods returns a line for each dump, and for each method by which databases are copied.
-func databaseMethods(sources []plan.DataSource) (text string) {
+// describeDatabaseMethods returns a line for each dump, and for each method by which databases are copied.
+func describeDatabaseMethods(sources []plan.DataSource) (text string) {
 	var databases []state.Database
 	for _, d := range lists.Filter(sources, func(d plan.DataSource) bool { return d.LeftOut == "" }) {
 		databases = append(databases, d.Databases...)
@@ -215,8 +216,8 @@ func databaseMethods(sources []plan.DataSource) (text string) {
 	return text
 }
 
-// action returns a few words on what a step does. It falls back to the first sentence of the step's reason.
-func (v planView) action(step plan.Step) string {
+// describeAction returns a few words on what a step does. It falls back to the first sentence of the step's reason.
+func (v planView) describeAction(step plan.Step) string {
 	first, _, _ := strings.Cut(step.Reason, ". ")
 	return cmp.Or(v.shortAction(step), words.Clause(first))
 }
@@ -269,7 +270,7 @@ func (v planView) shortAction(step plan.Step) string {
 		return s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == step.DataRestore.ID
 	}
 	switch {
-	case step.Kind.HoldsEngine() && host.NodeID+host.ClusterID == "" && v.risk(step) == plan.Safe:
+	case step.Kind.HoldsEngine() && host.NodeID+host.ClusterID == "" && v.displayedRisk(step) == plan.Safe:
 		return "make sure that no old swarm is running"
 	case endsRestore && !slices.ContainsFunc(v.Steps, beginsOrRestores):
 		return "" // the step may close an interrupted restore whose data was never restored

@@ -49,7 +49,7 @@ type Run struct {
 	running    []*activity // in the order in which they started
 	idle       *activity   // tracks the progress of work between steps; it may be nil
 	results    map[int]stepResult
-	folds      []*fold
+	folds      []*foldedSteps
 	reportedAt time.Time // when the last step's line was written
 	isTicking  bool
 
@@ -91,7 +91,7 @@ func (r *Run) Summary() string {
 		}
 	}
 	total := words.Count(len(r.out.titles), "step", "steps")
-	return fmt.Sprintf("%d of %s done in %s", done, total, duration(r.clock.Now().Sub(r.began)))
+	return fmt.Sprintf("%d of %s done in %s", done, total, formatElapsed(r.clock.Now().Sub(r.began)))
 }
 
 // Event implements ports.Sink.
@@ -150,7 +150,7 @@ func (r *Run) start(number int, began time.Time) *activity {
 	r.running = append(r.running, a)
 	delete(r.results, number)
 	if r.out.screen.Verbose && !r.out.screen.Live {
-		r.out.line(number, "started", layout.Normal)
+		r.out.writeLine(number, "started", layout.Normal)
 	}
 	return a
 }
@@ -218,7 +218,7 @@ func (r *Run) end(number int, result stepResult, details ...string) {
 	switch {
 	case r.IsScheduled && result.isSuccess():
 	case f != nil && result.isSuccess() && len(details) == 0:
-		f.unreported, f.took = f.unreported+1, f.took+took
+		f.unreportedCount, f.unreportedDuration = f.unreportedCount+1, f.unreportedDuration+took
 	default:
 		r.writeResult(number, result, took)
 	}
@@ -229,14 +229,14 @@ func (r *Run) end(number int, result stepResult, details ...string) {
 func (r *Run) writeResult(number int, result stepResult, took time.Duration) {
 	switch result {
 	case resultDone:
-		r.out.line(number, "done in "+duration(took), layout.Good)
+		r.out.writeLine(number, "done in "+formatElapsed(took), layout.Good)
 	case resultAlreadyDone:
-		r.out.line(number, string(result), layout.Good)
+		r.out.writeLine(number, string(result), layout.Good)
 	case resultSkipped, resultInterrupted:
-		r.out.line(number, string(result), layout.Warning)
+		r.out.writeLine(number, string(result), layout.Warning)
 	case resultFailed:
 		r.reportFolds() // the failure may be the run's last line
-		r.out.line(number, "failed after "+duration(took), layout.Danger)
+		r.out.writeLine(number, "failed after "+formatElapsed(took), layout.Danger)
 	}
 	r.reportedAt = r.clock.Now()
 }
@@ -248,7 +248,7 @@ func (r *Run) stop(result stepResult) {
 		r.end(r.running[0].number, result)
 	}
 	r.heldError, r.hasFailedStep = "", false
-	r.out.erase()
+	r.out.eraseProgressLine()
 }
 
 // holdError keeps back the error of the first failed step. The error of a run describes only that failure, so the
@@ -318,10 +318,10 @@ func (r *Run) closingText(e ports.Event) string {
 func (r *Run) print(texts ...string) {
 	for _, text := range lists.Filter(texts, func(text string) bool { return text != "" }) {
 		if r.IsScheduled {
-			r.out.erase()
+			r.out.eraseProgressLine()
 			r.out.screen.printf("%s\n", asSentence(text))
 		} else {
-			r.out.detail(asSentence(text))
+			r.out.writeDetail(asSentence(text))
 		}
 	}
 }
@@ -348,7 +348,7 @@ func (r *Run) tick() {
 	r.isTicking = false
 	now := r.clock.Now()
 	for _, a := range r.running {
-		a.noticeStall(now)
+		a.sampleIfStalled(now)
 		if len(a.notes) > 0 && now.Sub(a.notedAt) >= noteDelay {
 			r.writeNotes(a, now)
 		}
@@ -366,7 +366,7 @@ func (r *Run) report(a *activity, now time.Time) {
 	}
 	switch {
 	case r.out.screen.Live:
-		r.out.overwrite(a.number, a.status(now))
+		r.out.overwriteProgressLine(a.number, a.status(now))
 	case now.Sub(a.loggedAt) >= interval:
 		r.logStatus(a, now)
 	}
@@ -377,7 +377,7 @@ func (r *Run) report(a *activity, now time.Time) {
 func (r *Run) logStatus(a *activity, now time.Time) {
 	status, _, _ := strings.Cut(a.status(now), "; ")
 	a.loggedAt, r.reportedAt = now, now
-	r.out.line(a.number, status, layout.Normal)
+	r.out.writeLine(a.number, status, layout.Normal)
 }
 
 // writeNotes writes the notes of a step that is still running, below a line that names the step.

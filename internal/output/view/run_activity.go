@@ -21,9 +21,9 @@ const (
 	minByteCount = 1 << 10
 )
 
-// stageWords maps the stages of storing a backup to the words on a progress line. Other stages are shown by their
+// stageLabels maps the stages of storing a backup to the words on a progress line. Other stages are shown by their
 // names.
-var stageWords = map[string]string{ports.StageStore: "storing", ports.StageCheck: "checking"}
+var stageLabels = map[string]string{ports.StageStore: "storing", ports.StageCheck: "checking"}
 
 // activity tracks the progress of a running step, or of work between steps.
 type activity struct {
@@ -53,7 +53,7 @@ func (a *activity) addNote(text string, now time.Time) {
 
 // update records a progress event.
 func (a *activity) update(e ports.Event, now time.Time) {
-	a.text, a.transfer = cmp.Or(e.Text, stageWords[e.Stage], e.Stage), e.Overall
+	a.text, a.transfer = cmp.Or(e.Text, stageLabels[e.Stage], e.Stage), e.Overall
 	switch {
 	case e.Overall != nil:
 		a.text = ""
@@ -67,9 +67,9 @@ func (a *activity) update(e ports.Event, now time.Time) {
 	a.addSample(now)
 }
 
-// noticeStall records the last byte count again if a transfer has reported nothing for stallTime, so that the
+// sampleIfStalled records the last byte count again if a transfer has reported nothing for stallTime, so that the
 // displayed rate falls.
-func (a *activity) noticeStall(now time.Time) {
+func (a *activity) sampleIfStalled(now time.Time) {
 	if n := len(a.samples); a.transfer != nil && n > 0 && now.Sub(a.samples[n-1].at) >= stallTime {
 		a.addSample(now)
 	}
@@ -102,7 +102,7 @@ func (a *activity) status(now time.Time) string {
 	if a.transfer != nil {
 		return strings.TrimSpace(a.text + " " + a.transferStatus())
 	}
-	return strings.TrimSuffix(duration(now.Sub(a.began))+" elapsed, "+a.text, ", ")
+	return strings.TrimSuffix(formatElapsed(now.Sub(a.began))+" elapsed, "+a.text, ", ")
 }
 
 // transferStatus returns "1.2 of 3.0 GiB, 85.0 MiB/s, 22 s left", or the parts of it that are known.
@@ -122,13 +122,13 @@ func (a *activity) transferStatus() string {
 	if rate, over := a.rate(); rate >= minByteCount {
 		text += ", " + words.Size(int64(rate)) + "/s"
 		if o.Total > o.Bytes && over >= minForecastTime {
-			text += ", " + timeLeft(float64(o.Total-o.Bytes)/rate, o.Compressed)
+			text += ", " + formatTimeLeft(float64(o.Total-o.Bytes)/rate, o.Compressed)
 		}
 	}
 	return text
 }
 
-func timeLeft(seconds float64, isUpperBound bool) string {
+func formatTimeLeft(seconds float64, isUpperBound bool) string {
 	const year = 365 * 24 * time.Hour // beyond it a Duration may overflow
 	if seconds > year.Seconds() {
 		return "over a year left"

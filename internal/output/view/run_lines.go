@@ -29,23 +29,23 @@ type stepWriter struct {
 	titles                 []stepTitle
 	nodeWidth, actionWidth int
 
-	lastNumber  int  // the number of the step whose line was written last, or 0
-	hasLiveLine bool // the cursor is at the end of a line that will be overwritten
+	lastNumber      int  // the number of the step whose line was written last, or 0
+	hasProgressLine bool // the cursor is at the end of a line that will be overwritten
 }
 
-func newStepWriter(s Screen, titles []stepTitle, folds []*fold) stepWriter {
+func newStepWriter(s Screen, titles []stepTitle, folds []*foldedSteps) stepWriter {
 	w := stepWriter{screen: s, titles: lists.Map(titles, stepTitle.printable)}
 	for _, title := range w.titles {
-		w.widen(title.nodes, title.action)
+		w.widenColumns(title.nodes, title.action)
 	}
 	for _, f := range folds {
-		w.widen(f.nodes, fmt.Sprintf("%s (%d steps)", f.action, len(f.numbers)))
+		w.widenColumns(f.nodes, fmt.Sprintf("%s (%d steps)", f.action, len(f.numbers)))
 	}
 	return w
 }
 
-// widen grows the node and action columns to fit a title, up to their maximum widths.
-func (w *stepWriter) widen(nodes, action string) {
+// widenColumns grows the node and action columns to fit a title, up to their maximum widths.
+func (w *stepWriter) widenColumns(nodes, action string) {
 	if n := utf8.RuneCountInString(nodes); n <= maxNodeWidth {
 		w.nodeWidth = max(w.nodeWidth, n)
 	}
@@ -65,38 +65,38 @@ func (w *stepWriter) title(number int) stepTitle {
 	return w.titles[number-1]
 }
 
-// counter returns the prefix of a step's line, such as "[ 4/25] ".
-func (w *stepWriter) counter(number int) string {
+// counterPrefix returns the prefix of a step's line, such as "[ 4/25] ".
+func (w *stepWriter) counterPrefix(number int) string {
 	total := strconv.Itoa(len(w.titles))
 	return fmt.Sprintf("[%*d/%s] ", len(total), number, total)
 }
 
-func (w *stepWriter) indent() string { return strings.Repeat(" ", len(w.counter(0))) }
+func (w *stepWriter) indent() string { return strings.Repeat(" ", len(w.counterPrefix(0))) }
 
-// head returns the part of a line before its status. For work outside any step it is only an indentation.
-func (w *stepWriter) head(number int, title stepTitle, status string) string {
+// textBeforeStatus returns the part of a line before its status. For work outside any step it is only an indentation.
+func (w *stepWriter) textBeforeStatus(number int, title stepTitle, status string) string {
 	if number == 0 {
 		return w.indent()
 	}
-	head := fmt.Sprintf("%s%-*s  ", w.counter(number), w.nodeWidth, title.nodes)
-	room := layout.MaxWidth - utf8.RuneCountInString(head)
+	head := fmt.Sprintf("%s%-*s  ", w.counterPrefix(number), w.nodeWidth, title.nodes)
+	available := layout.MaxWidth - utf8.RuneCountInString(head)
 	if w.screen.Width > 0 {
-		room = w.screen.Width - 1 - utf8.RuneCountInString(head+"  "+status)
+		available = w.screen.Width - 1 - utf8.RuneCountInString(head+"  "+status)
 	}
-	room = max(room, minActionWidth)
-	return fmt.Sprintf("%s%-*s  ", head, min(w.actionWidth, room), clip(title.action, room))
+	available = max(available, minActionWidth)
+	return fmt.Sprintf("%s%-*s  ", head, min(w.actionWidth, available), clip(title.action, available))
 }
 
-// line writes a line for a step that, unlike a progress line, is never overwritten.
-func (w *stepWriter) line(number int, status string, tone layout.Tone) {
-	w.titledLine(number, w.title(number), status, tone)
+// writeLine writes a line for a step that, unlike a progress line, is never overwritten.
+func (w *stepWriter) writeLine(number int, status string, tone layout.Tone) {
+	w.writeTitledLine(number, w.title(number), status, tone)
 }
 
-// titledLine writes a line that is never overwritten, with the given title in place of the step's own.
-func (w *stepWriter) titledLine(number int, title stepTitle, status string, tone layout.Tone) {
-	w.erase()
+// writeTitledLine writes a line that is never overwritten, with the given title in place of the step's own.
+func (w *stepWriter) writeTitledLine(number int, title stepTitle, status string, tone layout.Tone) {
+	w.eraseProgressLine()
 	status = plain(status)
-	head := w.head(number, title, status)
+	head := w.textBeforeStatus(number, title, status)
 	if style, hasStyle := statusStyles[tone]; hasStyle {
 		status = w.screen.paint(style, status)
 	}
@@ -104,9 +104,9 @@ func (w *stepWriter) titledLine(number int, title stepTitle, status string, tone
 	w.lastNumber = number
 }
 
-// detail writes a wrapped paragraph, which is indented if any step's line has been written before.
-func (w *stepWriter) detail(text string) {
-	w.erase()
+// writeDetail writes a wrapped paragraph, which is indented if any step's line has been written before.
+func (w *stepWriter) writeDetail(text string) {
+	w.eraseProgressLine()
 	indent := ""
 	if w.lastNumber > 0 {
 		indent = w.indent()
@@ -114,23 +114,23 @@ func (w *stepWriter) detail(text string) {
 	w.screen.paragraph(indent, text)
 }
 
-// overwrite replaces the progress line on a terminal. It leaves the last column free, because a wrapped line can't be
-// overwritten.
-func (w *stepWriter) overwrite(number int, status string) {
+// overwriteProgressLine replaces the progress line on a terminal. It leaves the last column free, because a wrapped
+// line can't be overwritten.
+func (w *stepWriter) overwriteProgressLine(number int, status string) {
 	status = plain(status)
-	line := w.head(number, w.title(number), status) + status
+	line := w.textBeforeStatus(number, w.title(number), status) + status
 	if w.screen.Width > 1 {
 		line = clip(line, w.screen.Width-1)
 	}
 	fmt.Fprintf(w.screen.Out, "\r\x1b[K%s", line)
-	w.hasLiveLine = true
+	w.hasProgressLine = true
 }
 
-// erase removes the progress line from the terminal, if one is shown.
-func (w *stepWriter) erase() {
-	if w.hasLiveLine {
+// eraseProgressLine removes the progress line from the terminal, if one is shown.
+func (w *stepWriter) eraseProgressLine() {
+	if w.hasProgressLine {
 		fmt.Fprint(w.screen.Out, "\r\x1b[K")
-		w.hasLiveLine = false
+		w.hasProgressLine = false
 	}
 }
 
@@ -147,8 +147,8 @@ func asSentence(text string) string {
 	return words.Sentence(text)
 }
 
-// duration formats the time that a step or a run has taken, as in "3 s" or "4 min 12 s".
-func duration(d time.Duration) string {
+// formatElapsed formats the time that a step or a run has taken, as in "3 s" or "4 min 12 s".
+func formatElapsed(d time.Duration) string {
 	minutes, seconds := int(d/time.Minute), int(d%time.Minute/time.Second)
 	switch {
 	case d < time.Second:

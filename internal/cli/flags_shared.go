@@ -11,63 +11,63 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// repositoryFlags adds -repository, -var and -var-file to a command that works on repositories.
-func (a *app) repositoryFlags(cmd *cobra.Command) {
+// addRepositoryFlags adds -repository, -var and -var-file to a command that works on repositories.
+func (a *app) addRepositoryFlags(cmd *cobra.Command) {
 	a.varFlags(cmd)
 	cmd.Flags().StringVar(&a.Repository, "repository", "", "use only the repository `NAME`")
 }
 
-func (a *app) jsonFlag(cmd *cobra.Command) {
+func (a *app) addJSONFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON")
 }
 
-// timeoutFlag adds -timeout to a command that observes hosts.
-func (a *app) timeoutFlag(cmd *cobra.Command) {
+// addTimeoutFlag adds -timeout to a command that observes hosts.
+func (a *app) addTimeoutFlag(cmd *cobra.Command) {
 	durationVar(cmd.Flags(), &a.Timeout, "timeout", 0,
 		"wait up to `DURATION` for slow hosts (default connection { timeout }, or 2m)")
 }
 
-// journalFlag adds -journal to a command that runs a plan or looks for interrupted runs.
-func (a *app) journalFlag(cmd *cobra.Command) {
+// addJournalFlag adds -journal to a command that runs a plan or looks for interrupted runs.
+func (a *app) addJournalFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&a.Journal, "journal", "",
 		"keep journals in `DIR` (default $XDG_STATE_HOME/requeen, or ~/.local/state/requeen)")
 }
 
-// lockFlag adds -lock to a command that takes the repositories' locks, or makes a plan that depends on them.
-func (a *app) lockFlag(cmd *cobra.Command) {
-	offFlag(cmd, &a.NoLock, "lock",
+// addLockFlag adds -lock to a command that takes the repositories' locks, or makes a plan that depends on them.
+func (a *app) addLockFlag(cmd *cobra.Command) {
+	addNegatedBoolFlag(cmd, &a.NoLock, "lock",
 		"use the locks of the cluster and its repositories; -lock=false for a recovery without a repository")
 }
 
-// lockTimeoutFlag adds -lock-timeout to a command that takes the lock of the cluster or of a repository.
-func (a *app) lockTimeoutFlag(cmd *cobra.Command) {
+// addLockTimeoutFlag adds -lock-timeout to a command that takes the lock of the cluster or of a repository.
+func (a *app) addLockTimeoutFlag(cmd *cobra.Command) {
 	durationVar(cmd.Flags(), &a.LockTimeout, "lock-timeout", 0,
 		"if another run holds the lock, wait at most this long for it (default 0: fail immediately)")
 }
 
-// stateFlag adds -state to a command that makes a plan. when is a prefix for the flag's help text.
-func (a *app) stateFlag(cmd *cobra.Command, when string) {
-	cmd.Flags().StringVar(&a.State, "state", "", when+"plan from `FILE`, written by requeen observe; contact nothing")
+// addStateFlag adds -state to a command that makes a plan. helpPrefix is a prefix for the flag's help text.
+func (a *app) addStateFlag(cmd *cobra.Command, helpPrefix string) {
+	cmd.Flags().StringVar(&a.State, "state", "", helpPrefix+"plan from `FILE`, written by requeen observe; contact nothing")
 }
 
-// compactFlag adds -compact-warnings to a command that shows a plan.
-func (a *app) compactFlag(cmd *cobra.Command) {
+// addCompactWarningsFlag adds -compact-warnings to a command that shows a plan.
+func (a *app) addCompactWarningsFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.Compact, "compact-warnings", false, "show each warning in one line, unless it needs approval")
 }
 
-// verboseFlag adds -verbose to a command that shows a plan.
-func (a *app) verboseFlag(cmd *cobra.Command) {
+// addVerboseFlag adds -verbose to a command that shows a plan.
+func (a *app) addVerboseFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.Verbose, "verbose", false,
 		"show each step of the plan with its reason and the quorum, each warning, and each step of a run")
 }
 
-// questionsFlag adds -input, which Terraform users expect for turning off prompts.
-func (a *app) questionsFlag(cmd *cobra.Command) {
-	offFlag(cmd, &a.NoInput, "input", "ask questions; with -input=false, fail instead of asking")
+// addInputFlag adds -input, which Terraform users expect for turning off prompts.
+func (a *app) addInputFlag(cmd *cobra.Command) {
+	addNegatedBoolFlag(cmd, &a.NoInput, "input", "ask questions; with -input=false, fail instead of asking")
 }
 
-// offFlag adds a boolean flag that is true by default. -name=false sets *off to true.
-func offFlag(cmd *cobra.Command, off *bool, name, usage string) {
+// addNegatedBoolFlag adds a boolean flag that is true by default. -name=false sets *off to true.
+func addNegatedBoolFlag(cmd *cobra.Command, off *bool, name, usage string) {
 	cmd.Flags().VarPF(negatedBool{off}, name, "", usage).NoOptDefVal = "true"
 }
 
@@ -99,12 +99,12 @@ func (noColorFlag) Set(text string) error {
 }
 
 // durationFlag is a pflag.Value for durations. Like the configuration language, it also accepts days and weeks.
-type durationFlag struct{ of *time.Duration }
+type durationFlag struct{ value *time.Duration }
 
 // durationVar adds a duration flag that also accepts days and weeks.
-func durationVar(flags *pflag.FlagSet, of *time.Duration, name string, standard time.Duration, usage string) {
-	*of = standard
-	flags.Var(durationFlag{of}, name, usage)
+func durationVar(flags *pflag.FlagSet, value *time.Duration, name string, defaultValue time.Duration, usage string) {
+	*value = defaultValue
+	flags.Var(durationFlag{value}, name, usage)
 }
 
 func (d durationFlag) Set(text string) error {
@@ -113,16 +113,16 @@ func (d durationFlag) Set(text string) error {
 		v, err = schema.ParseDuration(text)
 	}
 	if err == nil {
-		*d.of = v
+		*d.value = v
 	}
 	return err
 }
 
 func (d durationFlag) String() string {
-	if d.of == nil || *d.of == 0 {
+	if d.value == nil || *d.value == 0 {
 		return "0s"
 	}
-	return d.of.String()
+	return d.value.String()
 }
 
 // Type returns "duration", which the help shows as the placeholder DURATION.

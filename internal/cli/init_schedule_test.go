@@ -14,7 +14,7 @@ func TestScheduleFlag(t *testing.T) {
 		at    string
 		every time.Duration
 	}{"3:10": {at: "03:10"}, "Mon,Thu 23:00": {at: "Mon,Thu 23:00"}, "hourly": {every: time.Hour}, "6h": {every: 6 * time.Hour}} {
-		s, err := nightFlags{schedule: text}.plannedSchedule("")
+		s, err := scheduleFlags{schedule: text}.parseSchedule("")
 		if err != nil || s.At != want.at || s.Every != want.every {
 			t.Errorf("%q: %+v, %v", text, s, err)
 		}
@@ -44,7 +44,7 @@ func TestLastingAdvice(t *testing.T) {
 		managers      int
 	}{{true, 1}, {true, 3}, {false, 1}, {false, 3}} {
 		block := schema.Backup{Incremental: c.isIncremental, Applications: &schema.Applications{PauseMax: 7 * time.Second}}
-		advice := strings.Join(lastingAdvice(&schema.Config{Backups: []schema.Backup{block}}, c.managers), "\n")
+		advice := strings.Join(oneTimeSetupAdvice(&schema.Config{Backups: []schema.Backup{block}}, c.managers), "\n")
 		if strings.Contains(advice, "paused, for 7 s at most") != c.isIncremental || strings.Contains(advice, "one manager") != (c.managers == 1) {
 			t.Errorf("%+v: %q", c, advice)
 		}

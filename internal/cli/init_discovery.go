@@ -17,15 +17,15 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// survey collects the input for a new configuration. It observes the manager given by -from, and then every node that
-// its swarm or its disk lists. It repeats this until no node is left, because another manager may have a quorum or a
-// newer raft log, and list more nodes.
-func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (initialize.Input, error) {
-	st, from, err := a.observeFrom(ctx, f.name, from)
+// discoverSwarm collects the input for a new configuration. It observes the manager given by -from, and then every
+// node that its swarm or its disk lists. It repeats this until no node is left, because another manager may have a
+// quorum or a newer raft log, and list more nodes.
+func (a *app) discoverSwarm(ctx context.Context, from schema.Connection, f initFlags) (initialize.Input, error) {
+	st, from, err := a.observeWithSudoFallback(ctx, f.name, from)
 	if err != nil {
 		return initialize.Input{}, err
 	}
-	first := st.Host(fromNode)
+	first := st.Host(placeholderNodeName)
 	in := initialize.Input{Name: f.name, From: from, FromID: initialize.NodeID(first), Repository: f.repository,
 		Recipients: f.recipients, Restic: st.Restic,
 		Hosts: map[string]state.Host{initialize.NodeID(first): *first}}
@@ -36,7 +36,7 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 		in.ForRecovery, in.FromDisks = true, true
 		fmt.Fprintf(a.Err, "No swarm answers on %s, so requeen reads the nodes from its disk.\n", f.from)
 	default:
-		return initialize.Input{}, noSwarm(f.from, first, st.SwarmProblem)
+		return initialize.Input{}, noSwarmError(f.from, first, st.SwarmProblem)
 	}
 	if f.identity != "" {
 		if in.Identity, err = filepath.Abs(f.identity); err != nil {
@@ -54,28 +54,32 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 		}
 		fmt.Fprintf(a.Err, "%s is in a swarm of %d nodes. Checking %s …\n", f.from, len(guess.Config.Nodes),
 			words.Count(len(nodes), "other node", "other nodes"))
-		look := func(nodes []schema.Node) (*state.State, error) { return a.look(ctx, f.name, nodes, observe.Options{}) }
+		look := func(nodes []schema.Node) (*state.State, error) {
+			return a.observeUndeclaredNodes(ctx, f.name, nodes, observe.Options{})
+		}
 		if err := in.Observe(nodes, guess.IDs, look); err != nil {
 			return initialize.Input{}, err
 		}
 	}
 }
 
-// fromNode is the placeholder name of the first host that is observed, whose real node name is not known yet.
-const fromNode = "from"
+// placeholderNodeName is the placeholder name of the first host that is observed, whose real node name is not known yet.
+const placeholderNodeName = "from"
 
-// observeFrom observes one host under the name fromNode, and tries again with sudo if the user is not root. It returns
-// the observation and the connection that produced it.
-func (a *app) observeFrom(ctx context.Context, cluster string, from schema.Connection) (*state.State, schema.Connection, error) {
+// observeWithSudoFallback observes one host under the name placeholderNodeName, and tries again with sudo if the user
+// is not root. It returns the observation and the connection that produced it.
+func (a *app) observeWithSudoFallback(
+	ctx context.Context, cluster string, from schema.Connection,
+) (*state.State, schema.Connection, error) {
 	through := func(c schema.Connection) (*state.State, error) {
-		return a.look(ctx, cluster, []schema.Node{{Name: fromNode, Role: schema.RoleManager, Connection: c}},
-			observe.Options{})
+		node := schema.Node{Name: placeholderNodeName, Role: schema.RoleManager, Connection: c}
+		return a.observeUndeclaredNodes(ctx, cluster, []schema.Node{node}, observe.Options{})
 	}
 	plain, err := through(from)
 	if err != nil {
 		return plain, from, err
 	}
-	if from.Become != "" || !lacksRoot(plain.Host(fromNode)) {
+	if from.Become != "" || !needsRootAccess(plain.Host(placeholderNodeName)) {
 		return plain, from, nil
 	}
 	sudo := from
@@ -87,14 +91,16 @@ func (a *app) observeFrom(ctx context.Context, cluster string, from schema.Conne
 	return st, sudo, err
 }
 
-// lacksRoot reports whether a part of a host could not be observed for lack of root access.
-func lacksRoot(h *state.Host) bool {
+// needsRootAccess reports whether a part of a host could not be observed for lack of root access.
+func needsRootAccess(h *state.Host) bool {
 	return slices.ContainsFunc([]*state.Problem{h.Problem, h.SwarmDir.Problem, h.Engine.Problem},
 		func(p *state.Problem) bool { return p != nil && p.Code == diag.NotRoot })
 }
 
-// look connects to nodes that no configuration declares yet, and observes them.
-func (a *app) look(ctx context.Context, cluster string, nodes []schema.Node, o observe.Options) (*state.State, error) {
+// observeUndeclaredNodes connects to nodes that no configuration declares yet, and observes them.
+func (a *app) observeUndeclaredNodes(
+	ctx context.Context, cluster string, nodes []schema.Node, o observe.Options,
+) (*state.State, error) {
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: cluster}, Nodes: nodes}
 	if key := a.Getenv(initialize.UnlockKeyVariable); key != "" {
 		cfg.Cluster.UnlockKey = schema.NewSecret(key)
@@ -108,16 +114,16 @@ func (a *app) look(ctx context.Context, cluster string, nodes []schema.Node, o o
 	return observe.Read(ctx, cfg, pool, o)
 }
 
-// noSwarm returns the error for a host given by -from on which neither Docker nor the disk describes a swarm. why is
-// the problem that prevented reading the swarm, and may be nil.
-func noSwarm(from string, h *state.Host, why *state.Problem) error {
+// noSwarmError returns the error for a host given by -from on which neither Docker nor the disk describes a swarm. why
+// is the problem that prevented reading the swarm, and may be nil.
+func noSwarmError(from string, h *state.Host, why *state.Problem) error {
 	d := diag.Diagnostic{Severity: diag.Error, Summary: "No swarm could be read from " + from,
 		Remedy: "use another manager in -from. If no manager's disk is left, you need a backup: requeen explain recovery"}
 	switch {
 	case h.Problem != nil:
 		d.Code, d.Detail, d.Remedy = h.Problem.Code, h.Problem.Text, h.Problem.Remedy
 	case cluster.LacksDocker(h):
-		d.Detail, d.Remedy = "Docker is not installed on that host.", "Install Docker on that host. "+replacementAdvice
+		d.Detail, d.Remedy = "Docker is not installed on that host.", "Install Docker on that host. "+existingSwarmWarning
 	case h.SwarmDir.Role == schema.RoleWorker || h.Engine.Active() && !h.Engine.ControlAvailable:
 		d.Detail = "That host is a worker, and only managers know the swarm."
 		if managers := managerAddresses(h); len(managers) > 0 {
@@ -141,8 +147,8 @@ func noSwarm(from string, h *state.Host, why *state.Problem) error {
 	return d
 }
 
-// replacementAdvice warns against creating a new swarm on a host that belongs to an existing or lost one.
-const replacementAdvice = "If this host was in a swarm, or replaces a lost one, do not create a new swarm. " +
+// existingSwarmWarning warns against creating a new swarm on a host that belongs to an existing or lost one.
+const existingSwarmWarning = "If this host was in a swarm, or replaces a lost one, do not create a new swarm. " +
 	"Use another manager in -from, or a backup (see requeen explain recovery)"
 
 // swarmInitAdvice returns the instructions for turning a standalone Docker host into a single-node swarm.
@@ -152,7 +158,7 @@ func swarmInitAdvice(h *state.Host) string {
 		liveRestore = `Docker does not support live-restore in a swarm, ` +
 			`so set "live-restore": false in /etc/docker/daemon.json, and run systemctl reload docker.`
 	}
-	return replacementAdvice +
+	return existingSwarmWarning +
 		". Otherwise block the ports that a swarm opens in your firewall: 2377/tcp, 7946/tcp, 7946/udp and 4789/udp. " +
 		liveRestore + " Then type this on the host, and run requeen init again:\n$ docker swarm init"
 }

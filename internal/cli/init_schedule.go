@@ -17,10 +17,10 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// nightFlags holds the flags of init that set up scheduled backups and their notifications.
-type nightFlags struct{ schedule, scheduleOn, notify, heartbeat string }
+// scheduleFlags holds the flags of init that set up scheduled backups and their notifications.
+type scheduleFlags struct{ schedule, scheduleOn, notify, heartbeat string }
 
-func (f *nightFlags) add(cmd *cobra.Command) {
+func (f *scheduleFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.schedule, "schedule", "",
 		"make backups automatically at `TIME`, such as 03:10 or \"Sun 03:10\", or at an interval, such as hourly or 6h")
 	cmd.Flags().StringVar(&f.scheduleOn, "schedule-on", "",
@@ -30,8 +30,8 @@ func (f *nightFlags) add(cmd *cobra.Command) {
 		"after each successful backup, request the URL in the environment variable `NAME`")
 }
 
-// plannedSchedule returns the schedule that the flags ask for, or nil.
-func (f nightFlags) plannedSchedule(repository string) (*schema.Schedule, error) {
+// parseSchedule returns the schedule that the flags ask for, or nil.
+func (f scheduleFlags) parseSchedule(repository string) (*schema.Schedule, error) {
 	if f.schedule == "" {
 		if f.scheduleOn != "" {
 			return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-schedule-on needs -schedule",
@@ -76,9 +76,9 @@ func credentialVariables(repository string) []string {
 
 var isVariableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`).MatchString
 
-// checkVariables returns an error if -notify or -heartbeat is not the name of an environment variable. The error omits
-// the value, which may be a secret URL.
-func (f nightFlags) checkVariables() error {
+// validateVariableNames returns an error if -notify or -heartbeat is not the name of an environment variable. The
+// error omits the value, which may be a secret URL.
+func (f scheduleFlags) validateVariableNames() error {
 	for _, given := range []struct{ flag, value, example string }{
 		{"-notify", f.notify, "ALERT_URL"},
 		{"-heartbeat", f.heartbeat, "HEARTBEAT_URL"},
@@ -92,10 +92,10 @@ func (f nightFlags) checkVariables() error {
 	return nil
 }
 
-// complete copies the schedule and the notification settings into in. It returns an error if any of them is set for a
-// swarm that first needs a recovery.
-func (f nightFlags) complete(in *initialize.Input, schedule *schema.Schedule) error {
-	if in.ForRecovery && f != (nightFlags{}) {
+// applyToInput copies the schedule and the notification settings into in. It returns an error if any of them is set
+// for a swarm that first needs a recovery.
+func (f scheduleFlags) applyToInput(in *initialize.Input, schedule *schema.Schedule) error {
+	if in.ForRecovery && f != (scheduleFlags{}) {
 		return diag.Diagnostic{Severity: diag.Error,
 			Summary: "The swarm needs a recovery before it can have a schedule or notifications",
 			Detail:  "No swarm answers on the manager given by -from. Nothing was written.",
@@ -119,9 +119,9 @@ func retentionSummary(k *schema.Keep) string {
 		k.Last, hourly, k.Daily, k.Weekly, k.Monthly)
 }
 
-// repositoryNote returns a sentence on what the schedule's host needs to reach an SFTP or file repository, or "" if
-// there is no schedule or the host needs nothing.
-func repositoryNote(cfg *schema.Config) string {
+// scheduleRepositoryAdvice returns a sentence on what the schedule's host needs to reach an SFTP or file repository,
+// or "" if there is no schedule or the host needs nothing.
+func scheduleRepositoryAdvice(cfg *schema.Config) string {
 	if len(cfg.Backups) == 0 || cfg.Backups[0].Schedule == nil {
 		return ""
 	}
@@ -136,9 +136,9 @@ func repositoryNote(cfg *schema.Config) string {
 	return ""
 }
 
-// lastingAdvice returns advice on permanent properties of a new configuration, such as having only one manager. Only
-// init prints this advice; plans and status don't repeat it.
-func lastingAdvice(cfg *schema.Config, managers int) (advice []string) {
+// oneTimeSetupAdvice returns advice on permanent properties of a new configuration, such as having only one manager.
+// Only init prints this advice; plans and status don't repeat it.
+func oneTimeSetupAdvice(cfg *schema.Config, managers int) (advice []string) {
 	if b := cfg.Backups[0]; b.Incremental {
 		advice = append(advice, fmt.Sprintf(
 			`A container whose files change while they are read is paused, for %s at most. `+
