@@ -47,7 +47,8 @@ func (h realHost) reportsATornBank() {
 	h.t.Helper()
 	h.on(h.manager, `cd /var/lib/docker/volumes/bank/_data && head -c 50M /dev/zero >page &&
 		systemd-run --unit writer --same-dir sh -c 'while :; do echo 1<>page; done'`)
-	h.prints(h.run("apply", "-auto-approve", "-backup"), "volume.bank is not of one moment")
+	h.run("apply", "-auto-approve", "-backup")
+	h.hasDisturbedCopies("volume.bank")
 	h.on(h.manager, "systemctl stop writer")
 	h.prints(h.run("status"), "at risk")
 }

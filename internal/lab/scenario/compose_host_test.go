@@ -65,7 +65,7 @@ func TestComposeHost(t *testing.T) {
 		t.Errorf("the container was started at %s, and now at %s", before, after)
 	}
 	s.prints(s.does(initOf("m1", "notes", "-schedule", "03:10")...), "new name m1-")
-	s.prints(s.does(initOf(nas.Name, "second")...), "(keep)")
+	s.prints(s.does(initOf(nas.Name, "second")...), "keep block retains")
 	s.does("-chdir=notes", "apply", "-auto-approve")
 	if night := s.does("-chdir=second", "backup", "run", "state").both(); strings.Contains(night, "partial") {
 		t.Errorf("a whole backup is called partial:\n%s", night)
@@ -85,7 +85,7 @@ func TestComposeHost(t *testing.T) {
 	}
 	s.on(server.Name, "tar -xPf /root/docker.tar && systemctl daemon-reload && systemctl start docker")
 	local := "-host m1=local," + server.Address
-	if hasText(s.does("-chdir=prod", "plan").stdout, "pass through this machine") {
+	if hasText(s.does("-chdir=prod", "plan").stdout, "downloaded to this machine") {
 		t.Error("a small recovery gives advice on traffic")
 	}
 
@@ -99,7 +99,7 @@ func TestComposeHost(t *testing.T) {
 	out := s.on(server.Name, "cd /root && requeen backup get -config -out prod -url "+url+" -identity identity.txt "+local+
 		" && requeen -chdir=prod apply -auto-approve -approve=RQ121,RQ125 2>&1")
 	t.Log(out)
-	if hasText(out, "pass through this machine") {
+	if hasText(out, "downloaded to this machine") {
 		t.Error("a recovery on the new host advises running it there")
 	}
 	if have := s.on(server.Name, "docker exec notes-app-1 cat /data/list && ls /srv/notes"); have != "milk\ncompose.yml" {

@@ -82,7 +82,7 @@ func (s *shop) pullsByDigest() {
 	s.on(s.manager, fmt.Sprintf(`set -e; docker exec pulled sh -c 'echo new >/notes/n'; docker rm -f pulled; docker rmi %[1]s
 		docker tag %[2]s %[1]s; docker push -q %[1]s; docker rmi %[1]s; docker stop registry`, pulledImage, lab.BoxImage))
 	flags := []string{"-restore=latest", "-only=container.pulled,volume.notes"}
-	s.prints(s.applies(1, flags...), "Container pulled on m1 can't be made", "Nothing was stopped or replaced")
+	s.prints(s.applies(1, flags...), "Container pulled on m1 can't be created", "Nothing was stopped or replaced")
 	if notes := s.on(s.manager, "cat /var/lib/docker/volumes/notes/_data/n"); notes != "new" {
 		s.t.Errorf("the refused restore has left %q in the volume", notes)
 	}
@@ -111,7 +111,7 @@ func (s *shop) finishesARefillElsewhere() {
 	if made := s.on(s.worker, "docker ps -aq --filter name=^agent$"); made != "" {
 		s.t.Fatal("the run was killed too late")
 	}
-	s.prints(s.applies(0), "1 of 1 container run")
+	s.prints(s.applies(0), "1 of 1 container")
 	if have := s.on(s.worker, "docker exec agent cat /state/s"); have != want {
 		s.t.Errorf("the container has %q, want %q", have, want)
 	}

@@ -53,7 +53,7 @@ func TestDamagedBackup(t *testing.T) {
 	}
 
 	s.refuses([]string{"RQ112"}, "backup", "verify", newest)
-	s.prints(s.does("backup", "get", "-config", "-out", t.TempDir(), "latest"), "Using that of the older "+older)
+	s.prints(s.does("backup", "get", "-config", "-out", t.TempDir(), "latest"), "older backup "+older)
 	offer, out := "backup files -out older "+older+" volume.crm_files 7.jpg", t.TempDir()
 	s.refuses([]string{`"7.jpg"`, offer, "same password from backup " + older}, "backup", "files", "-out", out, "latest", "crm_files")
 	if written, _ := os.ReadDir(out); len(written) != 500 {
@@ -83,7 +83,7 @@ func TestDamagedBackup(t *testing.T) {
 	s.prints(s.applies(1), "volume.crm_files is incomplete", putBack, accept)
 	s.prints(s.applies(1, "-restore="+newest, "-only=volume.ledger_files"), "requeen apply -restore="+older+" -only=volume.ledger_files")
 	holds("500", "first")
-	s.prints(s.applies(1, strings.Fields(putBack)...), "1 file is back", accept) // it may be one of many
+	s.prints(s.applies(1, strings.Fields(putBack)...), "1 file was restored", accept) // it may be one of many
 	holds("501", "first")
 	s.does("apply", "-auto-approve", accept)
 	s.applies(0)

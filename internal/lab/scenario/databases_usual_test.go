@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/application/database"
 	"github.com/requeen/requeen/internal/lab"
 )
 
@@ -29,12 +30,12 @@ func TestUsualDatabases(t *testing.T) {
 		s.initialises()
 		s.edit("applications {}", `applications { exclude = ["image.*"] }`)
 
-		s.prints(s.usualNight(1, "pg_basebackup"), "MariaDB of data_mariadb can't be copied by mariadb-backup")
+		s.prints(s.usualNight(1, database.ByBaseBackup), "MariaDB of data_mariadb can't be copied by mariadb-backup")
 		s.edit("  applications {", "  incremental = true\n  applications {")
-		s.prints(s.usualNight(2, "pg_backup_start"), "Copies MariaDB of data_mariadb in a short pause", "Clients of MariaDB of data_mariadb wait")
+		s.prints(s.usualNight(2, database.ByBackupAPI), "Copies MariaDB of data_mariadb in a short pause", "Clients of MariaDB of data_mariadb wait")
 
 		drill := s.does("backup", "drill", "-on", s.manager)
-		s.prints(drill, "Valkey of data_caprover has started", "PostgreSQL of data_postgres has started", "Valkey of data_cache was not started: it has no data")
+		s.prints(drill, "Valkey of data_caprover started", "PostgreSQL of data_postgres started", "Valkey of data_cache was not started: it has no data")
 		s.omits(drill, "not unpacked")
 		s.prints(s.does("backup", "show", "latest", "-all"), postgresLacks)
 
@@ -43,7 +44,7 @@ func TestUsualDatabases(t *testing.T) {
 			s.on(s.worker, s.inValkey(service, "flushall"))
 			only += ",database.data_" + service
 		}
-		s.prints(s.does("plan", "-restore=latest", only), "RQ168", "PostgreSQL of data_postgres comes back "+postgresLacks)
+		s.prints(s.does("plan", "-restore=latest", only), "RQ168", "PostgreSQL of data_postgres is restored "+postgresLacks)
 		s.applies(0, "-restore=latest", only)
 		for service := range valkeyClients {
 			s.succeeds(s.worker, `[ "$(`+s.inValkey(service, "get night")+`)" = 2 ]`)
@@ -108,8 +109,8 @@ func (s databases) namesAQueueWithoutAVolume() {
 	s.t.Helper()
 	s.on(s.manager, "docker service update -d --args '--appendonly yes --dir /tmp' data_cache")
 	s.succeeds(s.worker, s.in("cache", "ls /tmp/appendonlydir"))
-	s.prints(s.run("apply", "-auto-approve", "-backup"), "The files of Valkey of data_cache are in no named volume")
-	s.prints(s.does("backup", "show", "latest"), "Valkey of data_cache, whose files were in no volume")
+	s.prints(s.run("apply", "-auto-approve", "-backup"), "Valkey of data_cache are not in a named volume")
+	s.prints(s.does("backup", "show", "latest"), "Valkey of data_cache, whose files were not in a volume")
 }
 
 // usualNight writes the night's number into each Valkey, and expects a backup without a failure.
@@ -119,11 +120,12 @@ func (s databases) usualNight(night int, postgresMethod string) result {
 		s.succeeds(s.worker, s.inValkey(service, fmt.Sprint("set night ", night)))
 	}
 	r := s.does("apply", "-auto-approve", "-backup")
+	methods := map[string]string{"volume.data_cache": database.ByNothing, "volume.data_postgres": postgresMethod}
 	for service := range valkeyClients {
-		s.prints(r, fmt.Sprintf("of data_%s in volume.data_%[1]s was copied from a snapshot of its own", service))
+		methods["volume.data_"+service] = database.BySnapshot
 	}
-	s.prints(r, "volume.data_cache was copied without its keys", "volume.data_postgres was copied by "+postgresMethod,
-		"unlogged tables: postgres.u", "replication slots: standby")
-	s.omits(r, "Redis of data_sentinel", "may not come back", "from-flags", "from-file", strings.TrimSpace(lab.Payload(s.lab.Name(), lab.DatabasesSecret)))
+	s.hasCopiesBy(methods)
+	s.prints(r, "unlogged tables: postgres.u", "replication slots: standby")
+	s.omits(r, "Redis of data_sentinel", "may not be restorable", "from-flags", "from-file", strings.TrimSpace(lab.Payload(s.lab.Name(), lab.DatabasesSecret)))
 	return r
 }

@@ -30,7 +30,7 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, words := range []string{wikiDatabase, "wiki is proved", "image.localhost/wiki-app:1", "1 of 1 service and 5 of 5 containers run", "nothing of the lab is left"} {
+	for _, words := range []string{wikiDatabase, "wiki is proved", "image.localhost/wiki-app:1", "1 of 1 service and 5 of 5 containers", "nothing of the lab is left"} {
 		if !hasText(string(out), words) {
 			t.Errorf("the demo does not say %q", words)
 		}

@@ -37,7 +37,7 @@ func TestDrillOfWordPress(t *testing.T) {
 	s.on("m1", `dd if=/dev/urandom of=/var/lib/docker/volumes/diary_db/_data/ib_logfile0 bs=64k count=1 conv=notrunc && docker service scale -d diary-db=1`)
 	s.run("apply", "-auto-approve", "-backup") // the run may raise an alarm too
 	bad := s.backups()[0].ID
-	s.refuses([]string{"lost failed", "lacks the image localhost/lost:1"}, "backup", "drill", bad, "-only=application.lost")
+	s.refuses([]string{`"result":"failed"`, "localhost/lost:1"}, "backup", "drill", bad, "-only=application.lost", "-json")
 	s.refuses([]string{`"result":"failed"`, `"certain":true`, "diary-db does not start", "InnoDB"}, "backup", "drill", bad, "-only=application.diary", "-json")
 	if files, _ := exec.Command("grep", "-rlF", "diary-db | ", s.repository()).Output(); len(files) > 0 {
 		t.Errorf("the log is stored in %s", files)

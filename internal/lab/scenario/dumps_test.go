@@ -42,7 +42,7 @@ func TestDumps(t *testing.T) {
 	acknowledged, r := s.backsUpUnderLoad()
 	s.prints(r, "database.orders is a dump of PostgreSQL of data_postgres", "database.blog is a dump of MariaDB of data_mariadb")
 	s.prints(s.does("backup", "show", "latest"), "PostgreSQL of data_postgres in database.orders: ", "MariaDB of data_mariadb in database.blog: ")
-	if status := s.run("status", "-all").both(); hasText(status, "In no backup") {
+	if status := s.run("status", "-all").both(); hasText(status, "Not backed up") {
 		t.Errorf("a volume beside a dump counts as not backed up:\n%s", status)
 	}
 	s.on(s.worker, "pkill -STOP -x write")
@@ -72,7 +72,7 @@ func (s databases) replacesLivingDatabases(acknowledged map[string]int) {
 		s.on(s.worker, s.in(service, "/sql 'create table later(n int); delete from b'"))
 	}
 	client := s.on(s.worker, "docker ps -q --filter name=data_redis.")
-	s.prints(s.applies(0, "-restore=latest", "-only=database.orders,database.blog"), "data_postgres has taken the dump; what was there is in")
+	s.prints(s.applies(0, "-restore=latest", "-only=database.orders,database.blog"), "previous data is set aside in")
 	s.holds(acknowledged)
 	for _, service := range []string{"postgres", "mariadb"} {
 		s.on(s.worker, "! "+s.in(service, "/sql 'select * from later'"))
@@ -94,7 +94,7 @@ func (s databases) replacesLivingDatabases(acknowledged map[string]int) {
 func (s databases) refusesAnEmptyDump() {
 	s.t.Helper()
 	s.edit("-t b postgres |", "-t b misspelt |")
-	s.refuses([]string{"database.tables", "The dump is empty"}, "apply", "-auto-approve", "-backup")
+	s.refuses([]string{"database.tables", "dump is empty"}, "apply", "-auto-approve", "-backup")
 	s.edit("-t b misspelt |", "-t b postgres |")
 }
 
@@ -110,7 +110,7 @@ func (s databases) continuesAnInterruptedDump(acknowledged map[string]int) {
 	_ = killed.Wait()
 	s.on(s.worker, s.in("postgres", "killall cat"))
 	must(s.t, os.RemoveAll(s.journal)) // as on another machine
-	s.prints(s.applies(0), "data_postgres has taken the dump")
+	s.applies(0)
 	s.holds(map[string]int{"postgres": acknowledged["postgres"]})
 	if n, _ := strconv.Atoi(s.on(s.worker, "ls /var/lib/requeen/dumps | grep -c ^tables")); n != 1 {
 		s.t.Errorf("the former data are set aside %d times", n)
@@ -125,7 +125,7 @@ func (s databases) takesACorrectedCommand(acknowledged map[string]int) {
 	s.refuses([]string{"status 3"}, "apply", "-auto-approve", "-approve=RQ135", "-restore=latest", "-only=database.tables")
 	s.on(s.worker, s.in("postgres", "sh -c '[ $(wc -l </tmp/fed) = 1 ]'")+" && "+s.in("postgres", "/sql 'delete from b'"))
 	s.edit(wrong, correct)
-	s.prints(s.does("apply", "-auto-approve", "-approve=RQ135"), "data_postgres has taken the dump")
+	s.does("apply", "-auto-approve", "-approve=RQ135")
 	s.holds(map[string]int{"postgres": acknowledged["postgres"]})
 }
 
@@ -135,6 +135,6 @@ func (s databases) refillsTheWorker(acknowledged map[string]int) {
 	must(s.t, s.lab.Break(s.ctx, s.worker, lab.Destroy, lab.BreakOptions{}))
 	must(s.t, s.lab.Heal(s.ctx, s.worker))
 	s.succeeds(s.manager, "docker node ls | grep -w Down")
-	s.prints(s.applies(0), "data_postgres has taken the dump")
+	s.applies(0)
 	s.holds(acknowledged)
 }

@@ -50,13 +50,13 @@ func TestOneFile(t *testing.T) {
 	if b := s.manifest(s.backups()[0].ID); b.Source("volume.uploads").Folder != "" {
 		t.Fatal("the backup is still incremental")
 	}
-	s.refuses([]string{"No name fits"}, "backup", "find", "single-files") // what was set aside is in no backup
+	s.refuses([]string{"No file name matches"}, "backup", "find", "single-files") // what was set aside is in no backup
 	s.putsBackWhatWasFound()
 	s.refusesFiles()
 
 	s.prints(s.run("status", "-all"), "uploads/_data.requeen-")
 	cleanup := []string{"host", "cleanup", "-without-copy", "-auto-approve"}
-	s.prints(s.does(cleanup...), "single-files stays: process") // the task still has the former site.conf mounted
+	s.prints(s.does(cleanup...), "single-files was kept: process") // the task still has the former site.conf mounted
 	s.shows("docker ps -qf name=gallery", task)
 	s.on("m1", "docker service update -q --force --no-resolve-image gallery")
 	s.does(cleanup...)
@@ -91,7 +91,7 @@ func (s oneFile) putsBackWhatWasFound() {
 		s.t.Fatal(err)
 	}
 	s.shows(`docker exec $(docker ps -qf name=gallery) cat "/uploads/`+oddInvoice+`"; ls `+uploadsDir, "draft\n2026")
-	s.prints(s.putsBack("volume.uploads", "-files=2025/", "-files=/2026"), "4 files are back, and 1 was as in the backup already")
+	s.prints(s.putsBack("volume.uploads", "-files=2025/", "-files=/2026"), "4 files were restored", "1 already matched")
 	s.shows(listing, before)
 }
 
@@ -101,7 +101,7 @@ func (s oneFile) refusesFiles() {
 		s.t.Log(s.refuses(words, "apply", "-auto-approve", "-approve=RQ181", "-restore=latest", "-only="+source, "-files="+path).both())
 	}
 	apply("volume.uploads", "2026/nothing.pdf", "RQ286", "requeen backup find -- nothing.pdf")
-	apply("volume.uploads", "../other", "lies outside")
+	apply("volume.uploads", "../other", "is outside")
 	apply("directory./srv/site", "app.db", "RQ287", "-only=directory./srv/site")
 	s.on("m1", "echo newer >>/srv/site/store")
 	apply("directory./srv/site", "store", "SQLite", "Nothing was changed")
@@ -121,7 +121,7 @@ func (s oneFile) continuesAfterAKill() {
 		}
 		s.shows(fmt.Sprintf(`cat "%s/%s"; grep -rlx newer-%d %[1]s.requeen-* | wc -l`, uploadsDir, oddInvoice, write), "draft\n1")
 		if r.status != -1 {
-			s.prints(r, "what was there is in "+uploadsDir+".requeen-")
+			s.prints(r, "set aside in "+uploadsDir+".requeen-")
 			return
 		}
 	}
@@ -131,6 +131,6 @@ func (s oneFile) putsBackBesideMounts() {
 	s.on("m1", "echo bad | tee /srv/site/site.conf /srv/disk/page")
 	s.prints(s.does("plan", "-json", "-restore=latest", "-only=directory./srv/site", "-files=site.conf"), `"restore-files"`, "RQ182", "docker service update --force gallery")
 	s.putsBack("directory./srv/site", "-files=site.conf")
-	s.prints(s.putsBack("directory./srv/disk", "-files=page"), "what was there is in /srv/disk/.requeen-")
+	s.prints(s.putsBack("directory./srv/disk", "-files=page"), "set aside in /srv/disk/.requeen-")
 	s.shows("docker exec $(docker ps -qf name=gallery) cat /site/site.conf /site.conf /disk/page", "good\nbad\ngood")
 }

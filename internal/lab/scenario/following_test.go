@@ -47,7 +47,7 @@ func (s *shop) keepsARollbackThroughALoss() {
 	s.does("backup", "run", "state")
 
 	r := s.exitsWith(0, "apply", "-auto-approve", "-approve=RQ135,RQ138,RQ176", "-restore="+good, "-only=application.shop")
-	if s.prints(r, "the same apply backs up application.shop", "To undo the rollback"); strings.Contains(r.both(), "suspect") {
+	if s.prints(r, "back up application.shop", "To undo the rollback"); strings.Contains(r.both(), "suspect") {
 		s.t.Error("the restored copy is suspect")
 	}
 	command, _, _ := strings.Cut(r.stdout[strings.LastIndex(r.stdout, "requeen apply"):], "\n")
@@ -76,7 +76,10 @@ func (s *shop) recoversBesideADeadManager() {
 	must(s.t, s.lab.Break(s.ctx, "w1", lab.Destroy, lab.BreakOptions{}))
 	s.loses("m1")
 	s.edit("recovery {", "recovery {\n  assume_dead = [\"w1\"]\n  restore_onto = \"m1\"")
-	s.prints(s.exitsWith(0, "apply", "-digest", s.planFile("recovery.plan").Digest, "recovery.plan"), "Not reached yet: w1 is a manager")
+	recovered := s.exitsWith(0, "apply", "-digest", s.planFile("recovery.plan").Digest, "recovery.plan")
+	if _, tasks, _ := strings.Cut(recovered.stdout, "Left to do:"); !strings.Contains(tasks, "w1") {
+		s.t.Errorf("the recovery leaves no task for w1:\n%s", recovered.both())
+	}
 	if s.backups()[0].ID == before {
 		s.t.Error("the recovery has made no backup")
 	}

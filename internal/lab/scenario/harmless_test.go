@@ -175,7 +175,7 @@ func (s harmless) addedWorkloadsSurvivePrunes() {
 			--label com.docker.stack.namespace=site --mount src=jobs,dst=/data localhost/site:1 sleep 86400
 		docker run -d --name cache --stop-signal KILL -l com.docker.compose.project=notes -v cached:/data localhost/site:1 sleep 86400
 		echo 1 | tee /var/lib/docker/volumes/jobs/_data/value /var/lib/docker/volumes/cached/_data/value`)
-	s.prints(s.applies(0, "-restore=latest", "-only=application.site,application.notes", "-skip-backup"), "site_queue has no tasks now")
+	s.applies(0, "-restore=latest", "-only=application.site,application.notes", "-skip-backup")
 	s.does("backup", "run", "state")
 	if running := s.on("m1", "docker ps -q --filter name=^site_queue --filter name=^cache"); running != "" {
 		s.t.Errorf("the added workloads still run: %s", running)

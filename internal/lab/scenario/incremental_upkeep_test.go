@@ -62,12 +62,12 @@ func TestIncrementalUpkeep(t *testing.T) {
 	s.prints(s.does("backup", "verify", "latest"), "all files of its restic repository are unchanged")
 
 	must(t, os.Truncate(nas[0], 350_000))
-	s.refuses([]string{"has other bytes than were stored"}, "backup", "verify", "-repository", "nas", "latest")
+	s.refuses([]string{"does not match its checksum"}, "backup", "verify", "-repository", "nas", "latest")
 	s.prints(night("third"), "New backups go into a new")
 	s.does("backup", "verify", "-repository", "nas", "latest")
 
 	s.edit("] # far", fmt.Sprintf("]\n  identity = %q", s.identity()))
-	s.prints(s.does("backup", "verify", "-repository", "far", "-read-all", "latest"), "all its data were decrypted")
+	s.prints(s.does("backup", "verify", "-repository", "far", "-read-all", "latest"), "all its data was decrypted")
 	s.prints(s.does("backup", "files", "-repository", "far", "latest", "files", "text", "-out", "-"), "third")
 	s.prints(s.does("backup", "drill", "-repository", "far", "latest", "-on", "m1"), "and the drill command succeeded")
 	s.does("backup", "remove", "-repository", "far", "-force", "-auto-approve", "latest")
@@ -89,7 +89,7 @@ func (s *shop) storesDespiteDamage(pattern, cost string) {
 		must(s.t, os.Remove(file))
 	}
 	s.prints(s.does("apply", "-auto-approve", "-backup"), "RQ158", cost)
-	s.prints(s.does("backup", "verify", "-repository", "far", "-read-all", "latest"), "all its data were decrypted")
+	s.prints(s.does("backup", "verify", "-repository", "far", "-read-all", "latest"), "all its data was decrypted")
 }
 
 // largePacks returns the packs of a repository that hold a night's noise.

@@ -139,7 +139,8 @@ func (s *shop) keepsMeddler() (*exec.Cmd, string) {
 
 func (s *shop) isNotJudged(application, reason string) {
 	s.t.Helper()
-	if out := s.run("backup", "drill", "-only=application."+application).stdout; !hasText(out, "not judged") || !hasText(out, reason) {
+	out := s.run("backup", "drill", "-only=application."+application, "-json").stdout
+	if !hasText(out, `"result":"not_judged"`) || !hasText(out, reason) {
 		s.t.Errorf("want not judged for %q, got: %s", reason, out)
 	}
 }

@@ -107,11 +107,36 @@ func (c *counter) hasCountersInStep() {
 // wasPaused expects a run to report the counter's pause, and its backup to have both volumes from a pause.
 func (c *counter) wasPaused(run result) {
 	c.t.Helper()
-	c.prints(run, "paused counter.1.")
+	c.prints(run, "Paused counter.1.")
 	b := c.manifest(c.backups()[0].ID)
 	for _, id := range []string{"volume.first", "volume.last"} {
 		if d := b.Source(id); d == nil || d.Consistency != state.DataPaused || d.Disturbed {
 			c.t.Errorf("%s is not from a pause: %+v", id, d)
+		}
+	}
+}
+
+// hasDisturbedCopies expects the newest backup to record that sources, named by the ends of their IDs, changed while
+// they were read.
+func (s *swarm) hasDisturbedCopies(sources ...string) {
+	s.t.Helper()
+	b := s.manifest(s.backups()[0].ID)
+	for _, source := range sources {
+		isDisturbed := func(d state.BackupData) bool { return strings.HasSuffix(d.ID(), source) && d.Disturbed }
+		if !slices.ContainsFunc(b.Data, isDisturbed) {
+			s.t.Errorf("backup %s has no disturbed copy of %s: %+v", b.ID, source, b.Data)
+		}
+	}
+}
+
+// hasCopiesBy expects each source in the newest backup to have a database that was copied by the source's method.
+func (s *swarm) hasCopiesBy(methodBySource map[string]string) {
+	s.t.Helper()
+	b := s.manifest(s.backups()[0].ID)
+	for source, method := range methodBySource {
+		hasMethod := func(db state.Database) bool { return db.Method == method }
+		if d := b.Source(source); d == nil || !slices.ContainsFunc(d.Databases, hasMethod) {
+			s.t.Errorf("%s has no database that was copied by the method %q: %+v", source, method, d)
 		}
 	}
 }
@@ -177,9 +202,7 @@ func (c *counter) storesWhatWasTooSlow() {
 	c.edit(`"30s"`, `"5s"`)
 	slow := c.does("apply", "-auto-approve", "-backup")
 	c.prints(slow, "Raise pause_max")
-	for _, source := range counterSources { // also those that had a quiet instant before the pause
-		c.prints(slow, source+" is not of one moment")
-	}
+	c.hasDisturbedCopies(counterSources...) // also those that had a quiet instant before the pause
 	c.countsOn()
 	c.nothingToDo()
 	planned := c.run("plan", "-restore=latest", "-only=volume.first")
@@ -190,7 +213,8 @@ func (c *counter) pausesOnlyForADatabaseWhenLive() {
 	c.t.Helper()
 	c.on("m1", `rm /run/slow && printf 'SQLite format 3\0%4080s' '' >/home/app/main.db`)
 	c.edit(`pause_max = "5s"`, `consistency = "live"`)
-	c.prints(c.does("apply", "-auto-approve", "-backup"), "paused counter.1.", "SQLite of counter in directory./home/app was copied in a short pause")
+	c.prints(c.does("apply", "-auto-approve", "-backup"), "Paused counter.1.")
+	c.hasCopiesBy(map[string]string{"directory./home/app": state.ByPause})
 	c.countsOn()
 }
 
@@ -203,11 +227,9 @@ func (c *counter) sparesAContainerWithAHealthCheck() {
 	c.succeeds("m1", "test -s /var/lib/docker/volumes/site/_data/counter")
 	since := c.on("m1", "date +%s")
 	run := c.does("apply", "-auto-approve", "-backup")
-	c.prints(run, "volume.site is not of one moment", "site is not paused")
+	c.prints(run, "site is not paused")
+	c.hasDisturbedCopies("volume.site")
 	c.wasPaused(run)
-	if hasText(run.stdout+run.stderr, "volume.first is not of one moment") {
-		c.t.Error("the site has cost the counter its moment")
-	}
 	c.hasCountersInStep()
 	if events := c.on("m1", "docker events --since "+since+" --until $(date +%s) -f container=site -f event=pause"); events != "" {
 		c.t.Errorf("the container was paused: %s", events)

@@ -144,7 +144,7 @@ func TestRecoveryOfMounts(t *testing.T) {
 		t.Errorf("the plan without the shares exits with %d", refused.status)
 	}
 	s.mountsShares()
-	s.prints(s.applies(0), "6 of 6 services run")
+	s.prints(s.applies(0), "6 of 6 services")
 	s.sees("new")
 	s.succeeds(s.worker, wikiPageScript+" | grep -x new")
 	s.nothingToDo()

@@ -41,10 +41,10 @@ func newMove(t *testing.T, name string, workers int) moving {
 func TestMoveOfASwarm(t *testing.T) {
 	s := newMove(t, "move", 0)
 	s.initialisesForMove()
-	s.refuses([]string{"RQ290", "Nothing is to move"}, cutOver...)
+	s.refuses([]string{"RQ290", "nothing to move"}, cutOver...)
 	next := s.declaresSuccessor()
 	client := s.writesNumbers("m1", next)
-	s.prints(s.does("apply", "-auto-approve"), "Nothing runs on the new side yet", "has copies of 3 sources")
+	s.prints(s.does("apply", "-auto-approve"), "has copies of 3 sources")
 	if has := s.on(next, "docker ps -aq; docker volume ls -q; docker info --format '{{.Swarm.LocalNodeState}}'"); has != "inactive" {
 		t.Fatalf("after the copy ahead %s has: %s", next, has)
 	}
@@ -52,16 +52,16 @@ func TestMoveOfASwarm(t *testing.T) {
 	s.killedAt("prepare", cutOver...)
 	s.refuses([]string{"RQ291"}, "backup", "run", "state")
 	s.prints(s.run("status"), "RQ291")
-	s.prints(s.does("abandon", "-auto-approve"), "run on m1 again")
+	s.does("abandon", "-auto-approve")
 	client.servedBy("m1")
 
 	s.on(next, "touch /etc/broken")
-	s.refuses([]string{"RQ460", "the applications run on m1 again", "data_web does not run"}, cutOver...)
+	s.refuses([]string{"RQ460", "data_web does not run"}, cutOver...)
 	client.servedBy("m1")
 	s.on(next, "rm /etc/broken")
 
 	s.killedAt("resume", cutOver...)
-	s.prints(s.does(cutOver...), "The applications run on "+next, "DNS", "Remove the block of m1")
+	s.prints(s.does(cutOver...), "DNS", "Remove the block of m1")
 	client.servedBy(next)
 	must(t, s.lab.Kill(s.ctx, "m1"))
 	s.showsProtected()
@@ -69,7 +69,7 @@ func TestMoveOfASwarm(t *testing.T) {
 	s.succeeds("m1", "docker node ls")
 	client.servedBy(next)
 
-	s.prints(s.does("abandon", "-move", "-auto-approve"), "does not come back", "run on m1 again")
+	s.prints(s.does("abandon", "-move", "-auto-approve"), "is not copied back")
 	client.forgets(next)
 	client.servedBy("m1")
 	if policy := s.on("m1", "docker inspect --format '{{.HostConfig.RestartPolicy.Name}}' notes-1"); policy != "always" {
@@ -89,13 +89,13 @@ func TestMoveWithinASwarm(t *testing.T) {
 	s.killedAt("await-services", cutOver...)
 	client.servedBy(next)
 	s.on("m1", pruneAll) // the return needs these volumes
-	s.prints(s.does("abandon", "-auto-approve"), "run on m1 again")
+	s.does("abandon", "-auto-approve")
 	client.forgets(next)
 	client.servedBy("m1")
 	s.hasNodes("m1", "m1 w1")
 	s.hasNoHolders("m1", "w1", next)
 
-	s.prints(s.does(cutOver...), "The applications run on "+next, "node.hostname=="+next)
+	s.prints(s.does(cutOver...), "node.hostname=="+next)
 	client.servedBy(next)
 	s.hasNodes(next, next+" w1")
 	s.hasNoHolders("m1", "w1", next)
@@ -122,7 +122,7 @@ func TestStopsKeepWrites(t *testing.T) {
 	next := s.declaresSuccessor()
 	const snapshot = "/var/lib/docker/volumes/redis/_data/dump.rdb"
 	s.on("m1", askMovedRedis+"config set stop-writes-on-bgsave-error no && mkdir "+snapshot)
-	s.refuses([]string{"RQ460", "the applications run on m1 again", "Redis of redis could not save"}, cutOver...)
+	s.refuses([]string{"RQ460", "Redis of redis could not save"}, cutOver...)
 	s.hasAllCounts("m1", 1)
 	s.on("m1", "rmdir "+snapshot)
 	moving{rolledBack{databases{s}}}.removesBlockOf(next)

@@ -46,7 +46,7 @@ func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
 	s.hasOnlyKeyOf("m1", nas.Name, own)
 
 	s.on(nas.Name, "sed -i /requeen-schedule/d "+nasKeys)
-	s.prints(s.does("apply", "-auto-approve", "-verbose"), "the login at repository")
+	s.prints(s.does("apply", "-auto-approve", "-verbose"), "login at repository")
 	s.hasOnlyKeyOf("m1", nas.Name, own)
 	own = s.on(nas.Name, "cat "+nasKeys) // the old host may still be in production
 
@@ -69,7 +69,7 @@ func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
 	}
 	s.hasOnlyKeyOf(server.Name, nas.Name, own)
 	s.on(server.Name, startNight)
-	s.prints(s.does("-chdir=prod", "plan"), "Nothing to do")
+	s.does("-chdir=prod", "plan", "-detailed-exitcode")
 }
 
 // hasOnlyKeyOf asserts that the NAS has its own keys, and one line for the schedule on a node.

@@ -41,7 +41,7 @@ func TestWhatIsNotBackFailsTheRun(t *testing.T) {
 	s.on("m1", "mkdir /srv/web && docker run -d --stop-signal KILL --name web -v /srv/web:/data localhost/box:1 sleep 86400 && mv /srv/web /srv/old && cp -a /srv/old /srv/web")
 	s.applies(0, "-backup")
 	s.on("m1", "docker exec web touch /data/order")
-	s.prints(s.applies(1, "-backup"), "lacks what container web on m1 has written to /data")
+	s.prints(s.applies(1, "-backup"), "container web on m1 wrote to /data")
 	s.on("m1", "docker rm -f web")
 
 	const update = "docker update --cpus 0.5 --memory 67108864 --memory-swap 134217728 --restart always tool"

@@ -44,7 +44,7 @@ func TestNotifications(t *testing.T) {
 	s.env = append(slices.Clone(withoutValues), "ALERT_URL=ntfy://"+s.receiver.Address+"/hunter2?scheme=http", "BEAT_URL=http://"+s.receiver.Address+"/beat-hunter2")
 
 	said := s.does("notify", "test").both()
-	s.arrives(1, "test of backup state")
+	s.arrives(1, `test of backup "state"`)
 	if !strings.Contains(said, "not installed yet") {
 		t.Errorf("before the apply:\n%s", said)
 	}
@@ -52,7 +52,7 @@ func TestNotifications(t *testing.T) {
 	s.arrives(1)
 	s.allBack()
 	said += s.does("notify", "test").both()
-	s.arrives(2, "test of backup state", "from the schedule on m1")
+	s.arrives(2, `test of backup "state"`, "from the schedule on m1")
 	s.env = withoutValues
 	s.does("notify", "test")
 	s.arrives(1, "from the schedule on m1")

@@ -28,7 +28,7 @@ func (o *others) nodeDiesWithATask() {
 	if took := time.Since(began); took > 100*time.Second {
 		o.t.Errorf("the backup took %s: the timeout of its data is an hour", took)
 	}
-	if !strings.Contains(strings.Join(strings.Fields(r.both()), " "), "the swarm sees w2 as down, so the tasks of web there are not waited for") {
+	if !hasText(r.both(), "sees w2 as down, so the tasks of web there are not waited for") {
 		o.t.Errorf("what is not waited for is not told:\n%s", r.both())
 	}
 	if out := o.does("backup", "list", "-json").stdout; !strings.Contains(out, `"quiesced"`) {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/requeen/requeen/internal/base/diag"
 )
 
 // changesHisMind interrupts an approved restore that has only prepared its directory, and
@@ -21,8 +23,8 @@ func (s *others) changesHisMind() {
 	s.secret(leader, "made-since")
 	token := s.joinToken(leader)
 
-	s.refuses([]string{"needs a new approval", "Nothing was changed", "requeen abandon", "-approve=RQ125"}, "apply")
-	s.refuses([]string{"needs a new approval"}, "apply", "-auto-approve")
+	s.refuses([]string{diag.ApprovalLapsed, "Nothing was changed", "requeen abandon", "-approve=RQ125"}, "apply")
+	s.refuses([]string{diag.ApprovalLapsed}, "apply", "-auto-approve")
 	s.says(2, "status", "requeen abandon")
 
 	first := s.env
@@ -38,7 +40,7 @@ func (s *others) changesHisMind() {
 	s.nothingToDo()
 
 	s.env = first // where the journal is, it is seen that somebody gave it up
-	if r := s.does("apply", "-auto-approve"); !hasText(r.stdout, "was given up") {
+	if r := s.does("apply", "-auto-approve"); !hasText(r.stdout, "was abandoned") {
 		s.t.Error("apply does not say why it does not go on")
 	}
 	s.does("abandon", "-auto-approve")

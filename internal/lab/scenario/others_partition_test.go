@@ -24,7 +24,7 @@ func (s *swarm) majorityOutOfSight() {
 	s.append("\nrecovery {\n  allow       = [\"force_new_cluster\"]\n  assume_dead = [\"m2\", \"m3\"]\n}\n")
 	p := s.plans("force_new_cluster", "m1")
 	begin := time.Now()
-	s.refuses([]string{"RQ410", "m2 (", "answers w1 and w2"}, "apply", "-digest", p.Digest, "recovery.plan")
+	s.refuses([]string{"RQ410", "m2 (", "from w1 and w2"}, "apply", "-digest", p.Digest, "recovery.plan")
 	s.t.Logf("refused after %.1f s", time.Since(begin).Seconds())
 	if now := s.enginesOf("m1"); now != before {
 		s.t.Errorf("m1 was touched:\nbefore %s\nafter  %s", before, now)

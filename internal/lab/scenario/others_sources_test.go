@@ -35,7 +35,7 @@ func (o *others) nodeIsGoneForNights() {
 	for range 3 {
 		o.aDayPasses()
 		r := o.does("backup", "run", "state")
-		if words := strings.Join(strings.Fields(r.stdout), " "); !strings.Contains(words, "was made without volume.notes of w2") || !strings.Contains(words, holds) {
+		if words := strings.Join(strings.Fields(r.stdout), " "); !strings.Contains(words, "was made without volume.notes on w2") || !strings.Contains(words, holds) {
 			o.t.Errorf("the run does not end with what is missing, and where it is")
 		}
 		if e := o.event(); len(e.Missing) != 1 || e.Missing[0].Source != "volume.notes" || e.Missing[0].LastBackup != holds || e.Missing[0].Reason == "" {

@@ -51,8 +51,6 @@ func TestPackage(t *testing.T) {
 	}
 	s.on("m1", "mkdir /root/swarm && cd /root/swarm && requeen keygen -out key && "+
 		`requeen init -from local -identity key -recipient "$(grep -o 'age1[0-9a-z]*' key | head -n 1)" -repository file:///backups`)
-	if out := s.on("m1", "cd /root/swarm && requeen apply -auto-approve && requeen plan -detailed-exitcode"); !strings.Contains(out, "Nothing to do") {
-		t.Errorf("after a backup there is something to do:\n%s", out)
-	}
+	s.on("m1", "cd /root/swarm && requeen apply -auto-approve && requeen plan -detailed-exitcode")
 	s.on("m1", "dpkg --purge requeen && ! command -v requeen")
 }

@@ -59,7 +59,7 @@ func TestPanelDokploy(t *testing.T) {
 	type upgrade struct{ from, to string }
 	engines := drawVariant(t, upgrade{"sid", "moby"}, upgrade{"bookworm", "sid"})
 	s := newLayout(t, "dokploy", engines.from, (*lab.Lab).DeployDokploy, "/shop", "/wiki")
-	s.prints(s.recoversWithoutAnEdit(engines.to), "3 of 3 containers run")
+	s.prints(s.recoversWithoutAnEdit(engines.to), "3 of 3 containers")
 	s.servesSites("/shop", "/wiki") // a second migration would have left a second upload
 	s.nothingToDo()
 
@@ -78,7 +78,7 @@ func TestPanelCapRover(t *testing.T) {
 		s := newLayout(t, "captain", "sid", (*lab.Lab).DeployCapRover, "/shop")
 		s.followsCapRoverAdvice()
 		s.namesDependencyOfContainer()
-		s.prints(s.recoversWithoutAnEdit("sid"), "6 of 6 services and 2 of 2 containers run")
+		s.prints(s.recoversWithoutAnEdit("sid"), "6 of 6 services and 2 of 2 containers")
 		s.servesSites("/shop")
 		if target := s.on(s.manager, "readlink /captain/data/letsencrypt/live/index.html"); target != "../archive/cert1.pem" {
 			t.Errorf("the certificate's link leads to %q", target)
@@ -98,7 +98,7 @@ func (s *shop) followsCapRoverAdvice() {
 	s.on(s.manager, "docker tag "+image+":1 "+image+":2; docker service update -q --no-resolve-image --env-add MODE=new --image "+image+":2 srv-captain--shop")
 	s.prints(s.run("plan", "-restore=latest", only), "srv-captain--shop uses srv-captain--db", "-only=application.srv-captain--db")
 	planned := s.run("plan", "-verbose", "-restore=latest", only)
-	s.prints(planned, "shop at version 1 (set back env.MODE)")
+	s.prints(planned, "shop at version 1 (revert env.MODE)")
 	file := filepath.Join(s.t.TempDir(), "state.json")
 	s.does("observe", "-out", file)
 	observed, err := os.ReadFile(file)
@@ -106,7 +106,7 @@ func (s *shop) followsCapRoverAdvice() {
 	if strings.Contains(planned.both()+string(observed), s.lab.PanelPassword()) {
 		s.t.Error("the plan or the observation has the value of a variable")
 	}
-	s.prints(s.applies(0, "-restore=latest", only), "Left to do:", "CapRover keeps its own record of shop", "shop at version 1 (set back env.MODE)")
+	s.prints(s.applies(0, "-restore=latest", only), "Left to do:", "CapRover keeps its own record of shop", "shop at version 1 (revert env.MODE)")
 
 	s.on(s.manager, "docker service rm srv-captain--shop; echo {} >"+record)
 	restored := s.applies(0, "-restore=latest", only)

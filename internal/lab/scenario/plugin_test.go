@@ -94,5 +94,5 @@ func TestVolumesOfAManagedPlugin(t *testing.T) {
 
 	s.on(s.manager, "name=quiet"+pluginServiceScript)
 	s.succeeds(s.manager, "docker ps | grep quiet")
-	s.prints(s.applies(1, "-backup"), "volume.quiet", "its driver does not say where it is mounted")
+	s.prints(s.applies(1, "-backup"), "volume.quiet", "its driver does not report where it is mounted")
 }

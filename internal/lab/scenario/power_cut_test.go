@@ -70,7 +70,7 @@ sha256sum --quiet -c sums && ./requeen host-helper check && systemctl is-active 
 	s.afterPowerCut("the data", "cat "+data+"/conf "+data+"/media/film", "old\nfilm")
 
 	s.on("m1", "cd "+data+".requeen-* && mkdir -p media && echo film >media/older") // as an earlier release has left it
-	s.prints(s.does("host", "cleanup", "-auto-approve", "-without-copy"), "stays", "media/older")
+	s.prints(s.does("host", "cleanup", "-auto-approve", "-without-copy"), "was kept", "media/older")
 	s.on("m1", "rm -f "+data+".requeen-*/media/older")
 	s.prints(s.does("host", "cleanup", "-auto-approve", "-without-copy"), "was deleted")
 

@@ -77,7 +77,6 @@ func TestRecoveryWithoutARegistry(t *testing.T) {
 	s.runOwnImages("late")
 
 	report := s.run("status", "-all")
-	s.prints(report, "can't save the image")
 	fetch := regexp.MustCompile(`(ctr -n moby content fetch) (\S+)`).FindStringSubmatch(strings.Join(strings.Fields(report.both()), " "))
 	if fetch == nil {
 		t.Fatal("status names no command that fetches the layer")

@@ -68,7 +68,7 @@ func (s *swarm) rescuesAfterLeave() {
 	before := s.holdings("m1")
 	s.on("m2", "docker swarm leave --force")
 	s.leaderless("m1")
-	if said := s.initsAnew(); !strings.Contains(said, "m2 is in no swarm") {
+	if said := s.initsAnew(); !strings.Contains(said, "m2 is not in any swarm") {
 		s.t.Errorf("init does not say that m2 has left: %s", said)
 	}
 	if status := s.rescues(); status != 0 {
@@ -111,13 +111,13 @@ func (s *swarm) rescuesLocked() {
 func (s *swarm) reportsRisks() {
 	s.on("m1", `mkdir -p /etc/docker; echo '{"live-restore": true}' >/etc/docker/daemon.json`)
 	defer s.on("m1", "rm /etc/docker/daemon.json")
-	if said := s.run("status").both(); !strings.Contains(said, "RQ206") || strings.Contains(said, "is healthy") {
-		s.t.Errorf("status misses live-restore:\n%s", said)
+	if r := s.run("status"); r.status == 0 || !strings.Contains(r.both(), "RQ206") {
+		s.t.Errorf("status misses live-restore, and exits %d:\n%s", r.status, r.both())
 	}
 	s.on("w1", stopEngine)
 	s.on("m1", "docker swarm ca --rotate --detach >/dev/null")
 	s.eventually(time.Minute, "status to name the node that the rotation waits for", func() (bool, error) {
-		return strings.Contains(strings.Join(strings.Fields(s.run("status").both()), " "), "waits for w1"), nil
+		return strings.Contains(strings.Join(strings.Fields(s.run("status").both()), " "), "waiting for w1"), nil
 	})
 }
 

@@ -33,7 +33,7 @@ func TestRestoreTroubles(t *testing.T) {
 	for _, next := range [][]string{{"abandon", "-auto-approve"}, {"apply", "-auto-approve", "-approve=" + diag.DataReplaced}} {
 		s.killedAt("restore-volume", restore("volume.blog")...)
 		s.on("m1", "docker container prune -f && docker network prune -f")
-		s.prints(s.does(next...), "is made again")
+		s.prints(s.does(next...), "has been recreated")
 		if has := s.on("m1", `docker exec blog sh -c 'echo $WORD $(cat /files/page /own/file)'; ls /var/lib/requeen/stopped`); has != "kept page own" {
 			t.Fatalf("after %s the container has: %s", next[0], has)
 		}

@@ -70,7 +70,7 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	s.on("r1", "docker start registry")
 	back := s.applies(0, "-verbose", "-restore=latest", "-only=application.site")
 	s.prints(back, "site:latest@sha256:")
-	s.bringsImageFirst(back, `pulls \S*site\S*@sha256:\S+`)
+	s.bringsImageFirst(back, `Pulling \S*site\S*@sha256:\S+`)
 	s.serves("1")
 	s.applies(0, "-restore=latest", "-only=service.proxy")
 	s.ranOnly("proxy", "1")
@@ -92,7 +92,7 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	s.releases("3")
 	s.does("backup", "run", "state")
 	s.releases("4")
-	s.bringsImageFirst(s.applies(0, "-verbose", "-restore=latest", "-only=application.site", "-skip-backup"), `loads image\.\S*site\S*`)
+	s.bringsImageFirst(s.applies(0, "-verbose", "-restore=latest", "-only=application.site", "-skip-backup"), `Loading image\.\S*site\S*`)
 	s.on("m1", "docker service ls | grep site:requeen-")
 	s.serves("3")
 	s.replacesHost(false)
@@ -118,7 +118,7 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 // bringsImageFirst checks that a verbose run notes an action on an image, and stops the application only afterwards.
 func (s movedTag) bringsImageFirst(r result, action string) {
 	s.t.Helper()
-	if !regexp.MustCompile(action + ` before anything is stopped(?s:.*)\] quiesce `).MatchString(oneLine(r.stdout)) {
+	if !regexp.MustCompile(action + ` before anything is stopped.* scale site to 0 started`).MatchString(oneLine(r.stdout)) {
 		s.t.Errorf("the run lacks %s before its stop:\n%s", action, r.both())
 	}
 }

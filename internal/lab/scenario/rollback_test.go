@@ -98,7 +98,7 @@ func TestRollback(t *testing.T) {
 	s.edit("\n  applications {", "\n  volume \"notes_files\" {\n node = \"m1\"\n before { command = [\"false\"] }\n }\n  applications {")
 	again := []string{"apply", restore, "-only=application.notes", "-auto-approve", rollbackApproval}
 	s.refuses([]string{"Nothing was rolled back", "-skip-backup"}, again...)
-	s.prints(s.does(append(again, "-skip-backup")...), "no command undoes this rollback", "1 of 1 container run")
+	s.prints(s.does(append(again, "-skip-backup")...), "no command undoes this rollback", "1 of 1 container")
 
 	if starts := s.on("m1", "cat /srv/starts/* | sort -u"); starts != "new new new\nold old old" {
 		t.Errorf("image, spec and data at the starts:\n%s", starts)

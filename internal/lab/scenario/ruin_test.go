@@ -100,7 +100,7 @@ func (s watchedServer) losesRows() {
 	s.prints(s.night(0, 0), losses...)
 
 	_, choices, _ := strings.Cut(s.does("plan", "-verbose", "-restore=latest").stdout, "[RQ191]")
-	if choices = strings.Join(strings.Fields(choices), " "); !strings.Contains(choices, "The loss is in ") || !strings.Contains(choices, "restore the older copy") {
+	if choices = strings.Join(strings.Fields(choices), " "); !strings.Contains(choices, "Rows are missing from ") || !strings.Contains(choices, "restore the older copy") {
 		s.t.Errorf("a recovery names no table, or offers no older copy: %s", choices)
 	}
 	s.applies(0, "-restore=latest", "-only=application.data")

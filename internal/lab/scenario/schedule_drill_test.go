@@ -63,7 +63,7 @@ func (s *shop) drillsRaiseAnAlarm(t *testing.T, messages chan string) {
 		timeout 180 sh -c 'while systemctl list-units --no-legend --state=running,activating,deactivating "requeen-*.service" | grep -q .; do sleep 0.2; done' ||
 			{ systemctl status 'requeen-*.service' >&2; exit 1; }`, "", "was interrupted")
 	night("echo broken"+page+"; "+start, "", "; failed")
-	night(start, "notes is at risk: it was proved before", "failed its last two drills")
+	night(start, "notes is at risk: it passed a drill before", "failed its last two")
 	night("echo teapot"+page+"; "+start, "notes is protected again", "1 only started")
 }
 

@@ -30,7 +30,7 @@ func TestScheduleAndNewNode(t *testing.T) {
 	must(t, err)
 	must(t, os.WriteFile(config, regexp.MustCompile(`drill \{[^}]*\}`).ReplaceAll(text, nil), 0o600)) // TestScheduleProves waits for drills
 	missing := "sftp://root@" + m1.Address + "/srv/not-yet"
-	if r := initWith("-repository", missing, "-identity", identity, "-out", "early", "-schedule", "10m"); !hasText(r.stdout, "monthly ones (keep)") {
+	if r := initWith("-repository", missing, "-identity", identity, "-out", "early", "-schedule", "10m"); !hasText(r.stdout, "keep block retains") {
 		t.Error("init writes no keep block for a directory that it has to make")
 	}
 	s.does("apply", "-auto-approve")
@@ -40,7 +40,7 @@ func TestScheduleAndNewNode(t *testing.T) {
 	s.on(worker.Name, "docker create -v uploads:/data "+lab.Image+" && echo photo >/var/lib/docker/volumes/uploads/_data/file")
 	s.refuses([]string{"no undeclared node"}, "node", "add", "w99")
 	s.refuses([]string{"Can't add", "Nothing was changed"}, "node", "add", "-ssh", "root@"+worker.Address+":1")
-	s.refuses([]string{"another machine"}, "node", "add", "-ssh", "root@"+m1.Address)
+	s.refuses([]string{"different machine"}, "node", "add", "-ssh", "root@"+m1.Address)
 
 	s.noNodeFile(".")
 	s.refuses([]string{"RQ175"}, "-chdir=early", "node", "add")

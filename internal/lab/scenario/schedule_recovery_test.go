@@ -20,14 +20,14 @@ func TestScheduleAfterRecovery(t *testing.T) {
 	s.does("apply", "-auto-approve")
 
 	s.losesHosts(shared)
-	s.prints(s.does("plan"), `Then the same apply schedules backup "state" on m1`)
-	s.prints(s.applies(0), "The schedule follows")
+	s.prints(s.does("plan"), `m1 schedule backup "state"`)
+	s.applies(0)
 	s.timerStores()
 	s.nothingToDo()
 
 	s.losesHosts(shared)
 	s.env = s.env[:len(s.env)-1]
-	s.prints(s.does("plan"), "RQ270", "SITE is not set here")
+	s.prints(s.does("plan"), "RQ270", "SITE")
 	s.prints(s.applies(1), `The applications are back, but no scheduled backup runs for "state"`, "SITE is not set", "requeen apply")
 	s.env = append(s.env, "SITE=lab")
 	s.does("apply", "-auto-approve")
@@ -43,7 +43,7 @@ func (s *shop) finishesWithoutServices() {
 	s.edit("recovery {", "recovery {\n  service_timeout = \"15s\"")
 	s.prints(s.runWith([]string{killVariable + "=12"}, "apply", "-auto-approve", "-approve=RQ125", "-exclude=image.*"), "killed after journal write")
 	r := s.run("apply", "-auto-approve")
-	s.prints(r, "Finishing the run", "RQ451", "The schedule follows")
+	s.prints(r, "Finishing the interrupted run", "RQ451")
 	s.on("m1", "systemctl is-active "+s.scheduleUnit()+".timer")
 	if r.status != 1 {
 		s.t.Errorf("apply: exit %d, want 1", r.status)

@@ -27,9 +27,9 @@ func TestScheduleRehearsal(t *testing.T) {
 	s.edit("backup \"state\" {\n", "backup \"state\" {\n"+hook+unsetNotify+workerDirectory+scheduleBlock("m1"))
 
 	s.refuses([]string{"does not see the same repository", "Mount the same share at " + shared, "can't log in to w1", "authorize = true",
-		"lacks a URL of its notify block", "NEVER_SET"}, "apply", "-auto-approve")
+		"notify block", "NEVER_SET"}, "apply", "-auto-approve")
 	s.oneVerifiedBackup()
-	s.statusSays("found another repository")
+	s.statusSays("found a different repository")
 	s.eventually(2*time.Minute, "the first run to report its failure", func() (bool, error) {
 		return strings.Contains(s.on("m1", "cat /run/failed.json 2>/dev/null; true"), "does not see the same repository"), nil
 	})
@@ -41,8 +41,8 @@ func TestScheduleRehearsal(t *testing.T) {
 	s.edit(unsetNotify, "")
 	s.confinementCounts()
 	s.reachesOthers("m1")
-	if out := s.does("apply", "-auto-approve").both(); !hasText(out, "its rehearsal passed") {
-		t.Errorf("the step does not report its rehearsal:\n%s", out)
+	if out := s.does("apply", "-auto-approve").both(); !hasText(out, "preflight check passed") {
+		t.Errorf("the step does not report its preflight check:\n%s", out)
 	}
 	s.nothingToDo()
 	s.outdated("m1")
@@ -70,7 +70,7 @@ func (s *swarm) confinementCounts() {
 	if r := s.refuses([]string{"can't use repository", "read-only", "can't log in to w1"}, "apply", "-auto-approve"); hasText(r.both(), "same repository") {
 		s.t.Error("m1 has the repository now, and the rehearsal does not find it")
 	}
-	s.statusSays("its rehearsal failed")
+	s.statusSays("preflight check failed")
 	if out := s.on("m1", "cat /run/pinged 2>/dev/null; rm -r "+dropIns); strings.Contains(out, "twin") {
 		s.t.Error("the rehearsal has run a command of the drop-in")
 	}

@@ -28,7 +28,7 @@ func TestScheduleSafety(t *testing.T) {
 	s.applies(0)
 
 	s.env = append(s.env, objectstore.AdminKey.Env()...)
-	s.prints(s.does("validate", "-repository"), "if the server has this machine's key: "+unrestricted)
+	s.prints(s.does("validate", "-repository"), unrestricted+", if the server has this machine's key")
 	s.prints(s.does("status", "-json"), restricted)
 	s.env = append(s.env, objectstore.ServerKey.Env()...)
 
@@ -37,9 +37,9 @@ func TestScheduleSafety(t *testing.T) {
 	const ageResult = `sed -i 's/"checked_at":"[0-9]*/"checked_at":"2020/' /var/lib/requeen/schedules/*/journal/.safety`
 	for range 2 {
 		s.on("m1", ageResult)
-		s.prints(s.does("status"), "not known (the schedule last tried its key on 2020")
+		s.prints(s.does("status", "-all"), "not known (the schedule last tested its key on 2020")
 		s.on("m1", startNight)
-		s.prints(s.does("status"), unrestricted)
+		s.prints(s.does("status", "-all"), unrestricted)
 	}
 	if len(messages) != 1 {
 		t.Fatalf("two nights have sent %d messages", len(messages))
@@ -50,8 +50,8 @@ func TestScheduleSafety(t *testing.T) {
 
 	bucket.Configure(t, "policy", policy)
 	s.on("m1", ageResult+"; "+startNight)
-	s.prints(s.does("status"), restricted)
+	s.prints(s.does("status", "-all"), restricted)
 	s.env = append(s.env, objectstore.AdminKey.Env()...)
 	s.applies(0) // the schedule gets another key on the same day
-	s.prints(s.does("status"), unrestricted)
+	s.prints(s.does("status", "-all"), unrestricted)
 }

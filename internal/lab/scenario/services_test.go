@@ -80,5 +80,5 @@ func TestServicesComeBackOnOneHost(t *testing.T) {
 
 	s.on(s.manager, "docker service update -d --no-resolve-image --constraint-add node.role==worker media")
 	s.succeeds(s.manager, `[ -z "$(docker ps -qf name=^media.1)" ]`)
-	s.prints(s.run("status"), "media is down: no node that takes tasks fulfils node.role==worker")
+	s.prints(s.run("status"), "media is down: no active node satisfies node.role==worker")
 }

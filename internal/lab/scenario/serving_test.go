@@ -75,7 +75,7 @@ func TestDatabasesComeBackServing(t *testing.T) {
 	}
 
 	// The standby has a row that the restored primary lacks. Only the printed command may replace it.
-	h.prints(h.applies(1, "-restore="+id, "-only=volume.pair_primary"), "First a backup of pair_standby", "pair_standby on m1 does not serve in PostgreSQL of pair", "it does not follow its primary",
+	h.prints(h.applies(1, "-restore="+id, "-only=volume.pair_primary"), "first, from pair_standby", "pair_standby on m1 does not serve in PostgreSQL of pair", "it does not follow its primary",
 		"requeen apply -restore="+id+" -only=volume.pair_standby")
 	h.applies(0, "-restore="+id, "-only=volume.pair_standby")
 	h.addsANote("2")
@@ -125,7 +125,7 @@ func TestSQLiteMountedAlone(t *testing.T) {
 	configuration, err := os.ReadFile(filepath.Join(h.dir, "lab.rq.hcl"))
 	must(t, err)
 	h.declaresSuccessor()
-	h.refuses([]string{"mounted alone"}, "plan", "-cut-over")
+	h.refuses([]string{"mounted without its directory"}, "plan", "-cut-over")
 	h.configure(string(configuration))
 
 	// The log of a stopped container is not copied. The printed remedy keeps its rows.

@@ -50,7 +50,7 @@ func TestRecoveryOfLiveCopies(t *testing.T) {
 				t.Errorf("every copy was accepted, and apply ended with %d", r.status)
 			}
 			copies += len(list)
-			again += strings.Count(oneLine(r.both()), "is copied again")
+			again += strings.Count(oneLine(r.both()), "because the copy is incomplete")
 			refused += len(s.members) - len(list)
 		}
 		t.Logf("%d copies of running managers booted; %d were made again, and %d refused", copies, again, refused)

@@ -15,7 +15,7 @@ import (
 // TestFirstSwarm makes an auto-locked swarm of three empty hosts by a saved plan. The key's place fails at first.
 func TestFirstSwarm(t *testing.T) {
 	s := newSwarm(t, lab.Options{Name: "first", Suite: "sid", Managers: 2, Workers: 1})
-	s.refuses([]string{"RQ232", "-create has not made"}, "plan", "-create")
+	s.refuses([]string{"RQ232", "-create did not create"}, "plan", "-create")
 	empty := func() {
 		for _, node := range []string{"w1", "m2", "m1"} {
 			s.on(node, "docker swarm leave --force")

@@ -37,7 +37,7 @@ docker run -d --name proxy --restart always --stop-signal KILL -p 8081:80 localh
 	s.succeeds(next, "ss -lnt | grep -q :8080 && ss -lnt | grep -q :8081")
 	differences := []string{"RQ299", "userns-remap", "dockremap:300000:70000", "proxy publishes port 8081/tcp", "172.30.0.0/16"}
 	refused := s.refuses(nil, cutOver...)
-	s.prints(refused, append(differences, "web publishes port 8080/tcp", "cluster.listen_addr names "+old, "has a volume files already")...)
+	s.prints(refused, append(differences, "web publishes port 8080/tcp", "cluster.listen_addr names "+old, "already has a volume files")...)
 	s.on("m1", readNote)
 
 	must(t, s.lab.Break(s.ctx, "m1", lab.Destroy, lab.BreakOptions{}))

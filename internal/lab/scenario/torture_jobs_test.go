@@ -40,7 +40,7 @@ func (m *team) isDatabaseStopped() bool {
 // cancels cancels a job once it has stopped the database. requeen must end by itself.
 func (m *team) cancels(job *giteaJob) {
 	m.t.Helper()
-	if strings.Contains(job.interrupted(syscall.SIGTERM, m.isDatabaseStopped, "nterrupted").log(), "Stopped at once") {
+	if strings.Contains(job.interrupted(syscall.SIGTERM, m.isDatabaseStopped, "nterrupted").log(), "Stopped immediately") {
 		m.t.Fatal("the cancelled job has not ended cleanly")
 	}
 }

@@ -58,7 +58,7 @@ func TestMembersAsSlots(t *testing.T) {
 	if left := s.on("m1", "docker service inspect -f '{{.Spec.TaskTemplate.Placement.Constraints}} {{.Spec.Labels}}' slots_etcd"); strings.Contains(left, "requeen") {
 		t.Errorf("the service keeps %s", left)
 	}
-	s.prints(s.run("backup", "drill", "latest", "-only=application.slots"), "a drill starts 1 of 3")
+	s.prints(s.run("backup", "drill", "latest", "-only=application.slots"), "starts only 1 of 3")
 
 	s.replacesHostOfLeader()
 
@@ -88,7 +88,7 @@ func (s members) replacesHostOfLeader() {
 // restoresSlots applies a restore, after which each slot has to serve.
 func (s members) restoresSlots(flags ...string) {
 	s.t.Helper()
-	s.prints(s.does(append([]string{"apply", "-auto-approve", "-approve=RQ125,RQ135,RQ155"}, flags...)...), "3 members of etcd of slots serve")
+	s.prints(s.does(append([]string{"apply", "-auto-approve", "-approve=RQ125,RQ135,RQ155"}, flags...)...), "3 members of etcd of slots are working")
 }
 
 // replacesHosts gives some nodes empty disks.
@@ -155,7 +155,7 @@ func TestMembersOfMongoDB(t *testing.T) {
 	first := s.backups()[0].ID
 	writes(3, 900)
 	s.replacesHosts("w2")
-	s.prints(s.does("apply", "-auto-approve", "-approve=RQ155"), "First a backup of set_db1 and set_db2", "it is not checked whether the members of MongoDB of set serve")
+	s.prints(s.does("apply", "-auto-approve", "-approve=RQ155"), "first, from set_db1 and set_db2", "members of MongoDB of set could not be checked")
 	have(1000)
 	s.applies(0, "-restore="+first, "-only=application.set")
 	have(100)
@@ -200,7 +200,7 @@ func TestMembersOfMariaDB(t *testing.T) {
 	s.initialisesMembers()
 	s.does("apply", "-auto-approve")
 	addsRow("2")
-	s.prints(s.does("backup", "drill", "latest", "-only=application.db"), "the copy of db_replica has no replication settings")
-	s.prints(s.applies(1, "-restore=latest", "-only=volume.db_primary"), "First a backup of db_replica", "does not serve in MariaDB of db", "set their replication up again")
+	s.prints(s.does("backup", "drill", "latest", "-only=application.db"), "copy of db_replica has no replication settings")
+	s.prints(s.applies(1, "-restore=latest", "-only=volume.db_primary"), "first, from db_replica", "does not serve in MariaDB of db", "set their replication up again")
 	s.succeeds("w1", sql("db_replica", "select count(*) from shop.b")+" | grep -x 2")
 }

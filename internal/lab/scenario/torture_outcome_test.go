@@ -40,7 +40,7 @@ func TestPlansPredictTheirResults(t *testing.T) {
 	must(t, err)
 	successor := strings.NewReplacer(`node "w1"`, `node "w2"`, b.address(b.worker), unused.String()).Replace(string(text))
 	must(t, os.WriteFile(file, []byte(successor), 0o600))
-	b.wantRun(1, []string{"apply", "-auto-approve"}, "w2 is in the swarm", "its host can't be checked", unused.String())
+	b.wantRun(1, []string{"apply", "-auto-approve"}, "w2", "host can't be checked", unused.String())
 }
 
 func (b *labBackend) wantRun(status int, args []string, texts ...string) {

@@ -90,7 +90,7 @@ func TestNeighbours(t *testing.T) {
 		return oneLine(r.both())
 	}
 	const approved = " -auto-approve -approve=RQ121,RQ125,RQ135,RQ137"
-	first := regexp.MustCompile(`the backup (\S+) is in near`).FindStringSubmatch(try(0, "apply"+approved))[1]
+	first := regexp.MustCompile(`Stored backup (\S+) in repository "near"`).FindStringSubmatch(try(0, "apply"+approved))[1]
 	s.configure(hosts(s.address("m1")))
 
 	const read = `for c in db.1 wiki.1 notes; do docker exec $(docker ps -qf name=$c) cat /data/file; done | xargs`
@@ -115,16 +115,16 @@ func TestNeighbours(t *testing.T) {
 	try(1, "apply -restore=latest -only=stack.pair"+approved, "-only=service.pair_b")
 
 	s.on("m1", "head -c 340m /dev/urandom >/srv/bound/large")
-	if out := try(1, "apply -backup"+approved, `"near" had no room`); hasText(out, "leave the source out") || hasText(out, "to exclude") {
+	if out := try(1, "apply -backup"+approved, `"near" had no space`); hasText(out, "leave the source out") || hasText(out, "to exclude") {
 		t.Error("a full repository leads to the advice to exclude data")
 	}
-	try(1, "apply -backup"+approved, "is in far", "is not in near")
+	try(1, "apply -backup"+approved, `in repository "far"`, `could not be copied to repository "near"`)
 
 	must(t, s.lab.Break(s.ctx, "m1", lab.Destroy, lab.BreakOptions{}))
 	server, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "manager", Suite: "sid"})
 	must(t, err)
 	s.configure(hosts(server.Address))
-	out := try(1, "apply -restore=latest"+approved, "volume.photos is not restored", `of "weekly"`, "docker start -a fill")
+	out := try(1, "apply -restore=latest"+approved, "volume.photos is not restored", `of block "weekly"`, "docker start -a fill")
 	if hasText(out, "The current data of volume") {
 		t.Error("an empty host is said to have data")
 	}

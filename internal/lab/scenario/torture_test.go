@@ -97,14 +97,14 @@ func TestClosedPort(t *testing.T) {
 	g.wants(roles, "m1 manager Ready")
 
 	g.on("m2", "iptables -D"+reject+" && iptables -I"+rejectData)
-	g.fails("apply -auto-approve", "m2 was put back: it is in no swarm")
+	g.fails("apply -auto-approve", "reverted, so m2 is not in a swarm")
 	g.wants(roles, "m1 manager Ready")
 
 	g.declares("m2", "worker")
 	g.applies()
 	g.on("m1", "docker node update --label-add kept=yes m2")
 	g.declares("m2", "manager")
-	g.fails("apply -auto-approve", "m2 was put back: it is a worker again")
+	g.fails("apply -auto-approve", "reverted, so m2 is a worker again")
 	g.wants(roles, "m1 manager Ready", "m2 worker Ready")
 	if label := g.on("m1", "docker node inspect m2 -f '{{.Spec.Labels.kept}}'"); label != "yes" {
 		t.Errorf("m2 has the label %q", label)

@@ -50,9 +50,9 @@ func TestUsersOfAPlace(t *testing.T) {
 
 	cleanup := []string{"host", "cleanup", "-without-copy", "-auto-approve"}
 	s.on("m1", mounterScript("$(echo /srv/site.requeen-*)/busy"))
-	s.prints(s.does(cleanup...), "stays: process")
+	s.prints(s.does(cleanup...), "was kept: process")
 	s.on("m1", "systemctl stop mounter && cd /srv/site.requeen-* && touch busy/.requeen")
-	s.prints(s.does(cleanup...), "stays: it holds the repository")
+	s.prints(s.does(cleanup...), "was kept: it holds the repository")
 	s.on("m1", "rm /srv/site.requeen-*/busy/.requeen")
 	s.prints(s.does(cleanup...), "was deleted")
 

@@ -40,7 +40,7 @@ func (s databases) recoversWhatRan() {
 	s.newestHolds([]string{"image.localhost/api:1"})
 
 	s.emptiesHosts()
-	s.prints(s.does("plan", "-verbose"), "The update of api was stuck. It comes back with the release that was serving (localhost/api:1)",
+	s.prints(s.does("plan", "-verbose"), "The update of api was stuck", "the release that was serving (localhost/api:1)",
 		"Service data_postgres gets its definition and its image (localhost/postgres:1)", "Service once had failed")
 	if r := s.applies(0, "-verbose"); hasText(r.both(), "jobs that use the data") {
 		s.t.Errorf("the completed job is said to run again:\n%s", r.both())
