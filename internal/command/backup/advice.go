@@ -9,9 +9,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// restoreChecker returns a function that replaces the restore commands in a message which the planner would refuse.
-// inventory is an observation with the hosts' data, or nil. Without it, the hosts are contacted only to confirm a refusal,
-// since they show whether a node was renamed, or its data have moved.
+// restoreAdviceRewriter returns a function that rewrites a message by replacing the restore commands that the planner
+// would refuse. inventory is an observation that includes the hosts' data, or nil. If it is nil, the hosts are
+// contacted only to confirm a refusal, because they show whether a node was renamed or its data has moved.
 func (s *Commands) restoreChecker(ctx context.Context, inventory *state.State) func(message string) string {
 	newChecker := func(st *state.State) *advice.Checker {
 		return advice.ForLater(plan.Input{Config: s.Config(), State: st, Now: s.Now().UTC()})
@@ -34,7 +34,7 @@ func (s *Commands) restoreChecker(ctx context.Context, inventory *state.State) f
 		if s.Open() == nil {
 			inventory, _ = s.planner.Observer.Observe(ctx, observe.Options{Storage: true})
 		}
-		if inventory == nil { // without the hosts the refusal stands
+		if inventory == nil { // the hosts could not be observed, so the refusal stands
 			return offline.Text(message)
 		}
 		return newChecker(inventory).Text(message)

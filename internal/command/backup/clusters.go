@@ -21,14 +21,19 @@ type StoredCluster struct {
 	Newest state.Backup // zero if no backup can be read
 }
 
-// StoredClusters returns the clusters at a URL, the one with the newest backup first.
+// StoredClusters returns the clusters that have backups in the repository at url. The cluster with the newest backup
+// comes first.
 func StoredClusters(ctx context.Context, url, asOf string) ([]StoredCluster, error) {
 	names, err := repository.Clusters(ctx, url, asOf)
-	list := lists.Map(names, func(name string) StoredCluster { return StoredCluster{name, newestStored(ctx, url, asOf, name)} })
+	list := lists.Map(names, func(name string) StoredCluster {
+		return StoredCluster{name, newestStored(ctx, url, asOf, name)}
+	})
 	slices.SortStableFunc(list, func(a, b StoredCluster) int { return b.Newest.TakenAt.Compare(a.Newest.TakenAt) })
 	return list, err
 }
 
+// newestReadableBackup returns a cluster's newest backup in the repository at url, or the zero value if no backup can
+// be read.
 func newestStored(ctx context.Context, url, asOf, cluster string) (newest state.Backup) {
 	repo, err := repository.Open(ctx, repository.Options{Name: cluster, URL: url, AsOf: asOf, Cluster: cluster, NoNewBackups: true})
 	if err != nil {
@@ -51,22 +56,27 @@ func (c StoredCluster) String() string {
 	return terminal.ShownText(fmt.Sprintf("%s (%s at %s, %s)", c.Name, c.Newest.Node, c.Newest.Address, words.Time(c.Newest.TakenAt)))
 }
 
-// mayHave reports whether a cluster has the nodes of all hosts, or its nodes are unknown.
+// mayIncludeHosts reports whether the cluster's newest backup has a node for each of the hosts. It also returns true if
+// the cluster's nodes are unknown.
 func (c StoredCluster) mayHave(hosts []schema.NewHost) bool {
 	names := lists.Map(c.Newest.Nodes, func(n state.BackupNode) string { return n.Name })
-	return len(names) == 0 || !slices.ContainsFunc(hosts, func(h schema.NewHost) bool { return !slices.Contains(names, h.Node) })
+	isUnknownNode := func(h schema.NewHost) bool { return !slices.Contains(names, h.Node) }
+	return len(names) == 0 || !slices.ContainsFunc(hosts, isUnknownNode)
 }
 
-// chooseCluster returns the only cluster that has the nodes of -host.
+// chooseCluster returns the name of the only cluster that has the nodes named in -host, or an error unless exactly one
+// cluster does.
 func chooseCluster(all []StoredCluster, hosts []schema.NewHost) (string, error) {
-	if matching := lists.Filter(all, func(c StoredCluster) bool { return c.mayHave(hosts) }); len(matching) == 1 {
+	matching := lists.Filter(all, func(c StoredCluster) bool { return c.mayHave(hosts) })
+	if len(matching) == 1 {
 		return matching[0].Name, nil
 	}
 	return "", diag.Diagnostic{Severity: diag.Error, Summary: "There are backups of several clusters",
 		Detail: "They are: " + strings.Join(lists.Set(lists.Map(all, StoredCluster.String)), ", ") + ".", Remedy: "add -cluster NAME"}
 }
 
-// refuseSeveralSwarms refuses to choose a backup where several swarms have stored theirs under one cluster's name.
+// checkSingleSwarm returns an error if several swarms have stored backups under the same cluster name, because requeen
+// can't tell which swarm is meant.
 func refuseSeveralSwarms(ctx context.Context, repo *repository.Repository) error {
 	backups, err := repo.List(ctx)
 	backups = lists.Filter(backups, func(b state.Backup) bool { return b.Kind == state.KindRegular && holdsConfig(b) })

@@ -15,13 +15,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// CopyOptions are the options of CopyBackup. One of To and ToURL is needed.
+// CopyOptions are the options of CopyBackup. Exactly one of To and ToURL must be set.
 type CopyOptions struct {
-	From, To string // declared repositories
+	From, To string // the names of declared repositories
 	ToURL    string
 }
 
-// copiedBackup is what came of a copy.
+// copiedBackup is the result of backup copy.
 type copiedBackup struct {
 	ID      string `json:"id"`
 	From    string `json:"from"`
@@ -29,9 +29,10 @@ type copiedBackup struct {
 	URL     string `json:"url"`
 	Objects int    `json:"objects"`
 	Bytes   int64  `json:"bytes"`
-	// Anew tells that it was encrypted anew; else the objects are the same.
+	// IsReencrypted reports that the backup was encrypted again for the target. Otherwise the stored objects are
+	// identical.
 	Anew bool `json:"encrypted_anew"`
-	// There tells that it was there before, and nothing was written.
+	// AlreadyExisted reports that the target already had the backup, so nothing was written.
 	There bool `json:"was_there"`
 }
 
@@ -96,7 +97,8 @@ func (opts CopyOptions) check() error {
 		if !p.Odd {
 			continue
 		}
-		if _, err := os.Stat(u.Path); err != nil { // the first release made such directories, and copies go on into them
+		// The first release created such directories, so an existing one is still accepted.
+		if _, err := os.Stat(u.Path); err != nil {
 			return refuse("-to-url may not name the directory that you mean", words.Capital(p.Text)+". Nothing was done.",
 				"if you mean that directory, create it first. Otherwise write the path as it is on this machine")
 		}
@@ -104,7 +106,7 @@ func (opts CopyOptions) check() error {
 	return nil
 }
 
-// target is the repository that is copied into.
+// openTarget returns the repository that receives the copy.
 func (opts CopyOptions) target(ctx context.Context, open catalog.Catalog, journal string) (*repository.Repository, error) {
 	if opts.ToURL != "" {
 		return repository.Open(ctx, repository.Options{Name: opts.ToURL, URL: opts.ToURL, Cluster: open.Config.Cluster.Name, Seen: catalog.SeenRepositories(journal)})
@@ -115,8 +117,8 @@ func (opts CopyOptions) target(ctx context.Context, open catalog.Catalog, journa
 	return nil, noRepository(open, opts.To, "-to")
 }
 
-// source finds the backup in the repository of -from, or in the first that holds it
-// and is not the one of -to.
+// findSourceBackup finds the backup to copy in the repository of -from. Without -from, it uses the first repository
+// that holds the backup, other than the target.
 func (opts CopyOptions) source(ctx context.Context, open catalog.Catalog, id string) (*repository.Repository, state.Backup, error) {
 	if opts.From != "" && open.Repositories[opts.From] == nil {
 		return nil, state.Backup{}, noRepository(open, opts.From, "-from")
@@ -137,7 +139,7 @@ func (opts CopyOptions) source(ctx context.Context, open catalog.Catalog, id str
 	return open.FindWhole(ctx, id, func(b *state.Backup) bool { return b.Problem == nil })
 }
 
-// copied copies under a lock.
+// copyWithLock copies a backup between two repositories while it holds the lock for the target.
 func (s *Commands) copied(ctx context.Context, to, from *repository.Repository, b state.Backup) (done copiedBackup, err error) {
 	done = copiedBackup{ID: b.ID, From: from.Name(), To: to.Name(), URL: to.URL()}
 	if there, err := to.Get(ctx, b.ID); err == nil {

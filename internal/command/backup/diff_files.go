@@ -16,7 +16,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// DiffFiles compares the files of one volume or directory in the two backups that args name, by their sizes and times.
+// DiffFiles prints how the files of one volume or directory differ between the two backups in args. It compares sizes
+// and modification times.
 func (s *Commands) DiffFiles(ctx context.Context, args []string, source string) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
@@ -44,7 +45,8 @@ func (s *Commands) DiffFiles(ctx context.Context, args []string, source string) 
 	return nil
 }
 
-// fileSpecs returns a backup's ID, and the files and folders of one of its sources.
+// fileSpecs returns the full ID of a backup, and a comparable description of each file and folder in one of its
+// sources.
 func fileSpecs(ctx context.Context, o catalog.Catalog, id, source string) (string, []state.Spec, error) {
 	repo, b, err := o.FindHolder(ctx, id, source)
 	if err != nil {
@@ -62,7 +64,8 @@ func fileSpecs(ctx context.Context, o catalog.Catalog, id, source string) (strin
 	return b.ID, list, err
 }
 
-// fileSpec has the time in whole seconds, which every kind of backup keeps. That of a folder says nothing new.
+// fileSpec describes a file or folder for a comparison. It uses whole seconds, because every kind of backup stores
+// those. It omits a folder's time, which only reflects changes to the folder's entries.
 func fileSpec(m repository.Match) state.Spec {
 	if m.IsDirectory {
 		return state.Spec{Kind: "folder", Name: m.Path}

@@ -34,11 +34,13 @@ type DumpOptions struct {
 	Database, Table string // to dump only a part
 }
 
-// splitTableAdvice returns the flags for a table that may be named as backup rows prints it, or "". The name is not
-// split without asking, because its first part may also be a schema.
+// splitTableAdvice returns a remedy that splits a -table value of the form DATABASE.TABLE, as backup rows prints it,
+// into two flags. It returns "" for any other value. The name is not split automatically, because its first part may
+// also be a schema.
 func (o DumpOptions) splitTableAdvice() string {
 	db, table, _ := strings.Cut(o.Table, ".")
-	if db == "" || table == "" || o.Database != "" && o.Database != db {
+	namesOtherDatabase := o.Database != "" && o.Database != db
+	if db == "" || table == "" || namesOtherDatabase {
 		return ""
 	}
 	return fmt.Sprintf("name the database only in -database. If it is %s, use: -database %[1]s -table %s",
@@ -49,7 +51,7 @@ func dumpError(summary, detail, remedy string) error {
 	return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 }
 
-// DumpDatabase writes the database name of a backup to a file.
+// DumpDatabase writes a dump of the named database in backup id to a file or the standard output.
 func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name string) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
@@ -85,7 +87,7 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 		fmt.Fprintf(s.Err, "Warning: backup %s has %s without %s.\n", held.backup, held.db.Words(), held.db.Lacks)
 	}
 	write := func(to io.Writer) error {
-		switch { // one case for each way in which a backup holds a database
+		switch { // one case for each form in which a backup stores a database
 		case held.source.Dump != nil:
 			return held.writeDump(ctx, opts, to)
 		case database.Named(held.db.Kind).IsDataFile != nil:
@@ -105,7 +107,7 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 	return err
 }
 
-// heldDatabase is a database in a backup.
+// storedDatabase is a database in a backup, with the source that contains it.
 type heldDatabase struct {
 	repo   *repository.Repository
 	backup string
@@ -117,8 +119,9 @@ func (h heldDatabase) open(ctx context.Context, d state.BackupData) (io.ReadClos
 	return h.repo.OpenSource(ctx, h.backup, d)
 }
 
-// databasesNamed returns the databases of a backup that a name may mean, and all for "". The label of a dump counts
-// first, then the name of a service, then that of a source. A copy away from its home needs its full name.
+// databasesNamed returns the databases in a backup that match a name, or all databases for "". The label of a dump
+// takes precedence over a service name, and a service name over a source name. A copy that its service has left behind
+// on another node matches only its full name.
 func databasesNamed(b state.Backup, name string) []heldDatabase {
 	var byLabel, byService, bySource []heldDatabase
 	sources := catalog.SourcesNamed(&b, name)
@@ -155,19 +158,23 @@ func databasesNamed(b state.Backup, name string) []heldDatabase {
 	return bySource
 }
 
-// fullName is for a database that shares its service with another, and its source too.
+// fullName returns a name that identifies the database even if it shares both its service and its source with another
+// database.
 func (h heldDatabase) fullName() string { return h.source.ID() + ":" + h.db.Kind + ":" + h.db.Name }
 
-// databaseNames returns for each database the shortest name that means no other.
+// shortestUniqueNames returns, for each database in list, the shortest name that matches no other database in the
+// backup.
 func databaseNames(b state.Backup, list []heldDatabase) (names []string) {
 	for _, h := range list {
 		choices := []string{h.db.Name, h.source.ID(), h.fullName()}
-		names = append(names, choices[max(0, slices.IndexFunc(choices, func(name string) bool { return len(databasesNamed(b, name)) == 1 }))])
+		isUnique := func(name string) bool { return len(databasesNamed(b, name)) == 1 }
+		names = append(names, choices[max(0, slices.IndexFunc(choices, isUnique))])
 	}
 	return names
 }
 
-// findDatabase returns the one database that a name means. latest is the newest backup that holds it.
+// findDatabase returns the single database that matches name in backup id, or an error. The ID "latest" means the
+// newest backup that holds that database.
 func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (heldDatabase, error) {
 	holder := func(name string) (*repository.Repository, state.Backup, error) {
 		return o.FindSource(ctx, id, name, func(b *state.Backup) string {
@@ -179,7 +186,8 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (held
 	}
 	repo, b, err := holder(name)
 	var told diag.Diagnostic
-	if id == "latest" && errors.As(err, &told) && told.Code == "" { // no backup holds it, and another one shows what there is
+	if id == "latest" && errors.As(err, &told) && told.Code == "" {
+		// No backup holds the database, so find a backup whose databases the error can list.
 		if repo, b, _ = holder(""); repo == nil {
 			repo, b, err = o.FindWhole(ctx, id, catalog.AnyBackup)
 		} else if len(databasesNamed(b, name)) == 0 {
@@ -217,7 +225,8 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (held
 	return found[0], nil
 }
 
-// stoppedSourcesNamed returns the sources of stopped database servers that a name may mean.
+// stoppedSourcesNamed returns the IDs of the sources that match name and contain a database whose server was stopped
+// during the backup.
 func stoppedSourcesNamed(b state.Backup, name string) []string {
 	stopped := drill.StoppedDatabases(b)
 	server, sources := strings.TrimPrefix(name, state.DatabasePart+"."), catalog.SourcesNamed(&b, name)
@@ -230,7 +239,8 @@ func stoppedSourcesNamed(b state.Backup, name string) []string {
 	})
 }
 
-// filesCommand returns the command that unpacks files of the database's source, and all without names.
+// filesCommand returns the backup files command that extracts the named files from the database's source, or all files
+// if no names are given.
 func (h heldDatabase) filesCommand(names ...string) string {
 	command := []string{"requeen backup files", h.backup, words.Argument(h.source.ID())}
 	for _, name := range names {
@@ -246,7 +256,7 @@ func (h heldDatabase) words() string {
 	return h.db.Words()
 }
 
-// writeDump writes the output of a database block's command, as it was stored.
+// writeStoredDump writes the stored output of a database block's dump command, unchanged.
 func (h heldDatabase) writeDump(ctx context.Context, opts DumpOptions, to io.Writer) error {
 	if opts.Database != "" {
 		return dumpError("-database and -table do not apply to "+h.words(), "Its dump is written as it is.",
@@ -259,7 +269,7 @@ func (h heldDatabase) writeDump(ctx context.Context, opts DumpOptions, to io.Wri
 	return errors.Join(source.JoinPieces(to, archive), archive.Close())
 }
 
-// writeDataFile writes the file that has all the data of SQLite, Redis or Valkey.
+// writeDataFile writes the single file that contains all data of a SQLite, Redis or Valkey database.
 func (h heldDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to io.Writer) error {
 	if opts.Database != "" {
 		return dumpError("-database and -table do not apply to "+h.db.Words(), "Its data file is written as it is.",
@@ -291,16 +301,19 @@ func (h heldDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to io
 	return read(func(archive io.Reader) error { return trial.CopyFile(to, archive, names[0]) })
 }
 
-// dumpServer starts a server from the backup, and has its own tools write the dump.
+// dumpFromServer starts a temporary database server from the backup, and dumps it with the server's own tools.
 func (s *Commands) dumpServer(ctx context.Context, opts DumpOptions, h heldDatabase, to io.Writer) error {
 	err := s.Open()
 	if err != nil {
 		return err
 	}
-	node, out := cmp.Or(opts.On, h.source.Node), &watchedWriter{to: to}
+	node := cmp.Or(opts.On, h.source.Node)
+	out := &watchedWriter{to: to}
 	fmt.Fprintf(s.Err, "Starting %s from backup %s on %s …\n", h.db.Words(), h.backup, node)
-	err = effects.New(s.Effects()).Drills.DumpDatabase(ctx, trial.DatabaseCopy{Source: h.source, Database: h.db, Open: h.open, Nodes: []string{node}}, opts.Database, opts.Table, out)
-	summary, files := h.db.Words()+" could not be dumped", "extract its files: "+h.filesCommand()
+	stored := trial.DatabaseCopy{Source: h.source, Database: h.db, Open: h.open, Nodes: []string{node}}
+	err = effects.New(s.Effects()).Drills.DumpDatabase(ctx, stored, opts.Database, opts.Table, out)
+	summary := h.db.Words() + " could not be dumped"
+	files := "extract its files: " + h.filesCommand()
 	var failure *trial.CopyFailure
 	var unread *repoerr.Error
 	switch {
@@ -319,7 +332,8 @@ func (s *Commands) dumpServer(ctx context.Context, opts DumpOptions, h heldDatab
 	return dumpError(summary, words.Sentence(diag.Hide(failure.Said)), files)
 }
 
-// watchedWriter keeps the error of its writer, which would pass for the node's.
+// errorRecordingWriter remembers the error of its last write, so that a local write error is not mistaken for a failure
+// on the node.
 type watchedWriter struct {
 	to  io.Writer
 	err error
@@ -335,15 +349,17 @@ func notWritten(err error) error {
 		"choose a writable location with enough free space for -out")
 }
 
+// checkFileIsNew returns an error if the file already exists.
 func isNewFile(name string) error {
 	if _, err := os.Lstat(name); err != nil {
-		return nil //nolint:nilerr // the attempt to write names any other obstacle
+		return nil //nolint:nilerr // the attempt to write the file reports any other problem //
 	}
 	return dumpError(fmt.Sprintf("%q already exists", name), "requeen does not overwrite files.",
 		"name a new file in -out")
 }
 
-// writeNewFile makes a file with mode 0600, which gets its name once it is complete.
+// writeNewFile creates a file with mode 0600. It writes to a temporary file, which gets the final name only once it is
+// complete.
 func writeNewFile(name string, write func(io.Writer) error) error {
 	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".incomplete-*")
 	if err != nil {
@@ -362,7 +378,7 @@ func writeNewFile(name string, write func(io.Writer) error) error {
 	if err := isNewFile(name); err != nil {
 		return err
 	}
-	if err := os.Rename(file.Name(), name); err != nil { // on a file system without links
+	if err := os.Rename(file.Name(), name); err != nil { // the file system does not support hard links
 		return notWritten(err)
 	}
 	return atomicfile.SyncName(name)

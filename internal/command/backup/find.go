@@ -24,8 +24,8 @@ import (
 // FindOptions are the options of FindFiles and ShowRows.
 type FindOptions struct {
 	Text   string // a part of a name, or a pattern with *
-	Source string // the one volume or directory to search, "" for all
-	All    bool   // show every version, however many there are
+	Source string // limits the search to one volume or directory; "" searches all
+	All    bool   // shows every version, however many there are
 }
 
 // searchedBackup is a backup with the repository from which it is read.
@@ -35,7 +35,7 @@ type searchedBackup struct {
 	search *repository.Search
 }
 
-// FindFiles lists each version of the files and directories with a name, in all backups.
+// FindFiles searches all backups for files and directories by name, and prints each version that it finds.
 func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
@@ -62,7 +62,8 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 			lastSaid = s.Now()
 			_, _ = fmt.Fprintf(s.Err, "Searched %d of %d backups …\n", i, len(backups))
 		}
-		if f.searchIn(ctx, &backups[i]); ctx.Err() != nil {
+		f.searchIn(ctx, &backups[i])
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
@@ -76,10 +77,11 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	return f.result(len(backups))
 }
 
-// findProgress is how often a long search says how far it is.
+// searchProgressInterval is how often a long search prints its progress.
 const findProgress = 5 * time.Second
 
-// nameMatcher accepts the names that contain a text in any letter case. A text with * has to fit the whole name.
+// nameMatcher returns a function that reports whether a file name contains text, ignoring case. text must be in lower
+// case. If text contains *, it is a pattern that must match the whole name.
 func nameMatcher(text string) func(name string) bool {
 	if !strings.Contains(text, "*") {
 		return func(name string) bool { return strings.Contains(strings.ToLower(name), text) }
@@ -91,7 +93,8 @@ func nameMatcher(text string) func(name string) bool {
 	}
 }
 
-// searched returns each backup once, the oldest first, from the first repository that has it whole.
+// listSearchableBackups returns every backup once, oldest first. Each comes from the first repository that has an
+// intact copy, if any does. accepts selects the file names that a search will match.
 func searched(ctx context.Context, o catalog.Catalog, accepts func(string) bool) ([]searchedBackup, error) {
 	byID := map[string]searchedBackup{}
 	for _, repo := range o.All() {
@@ -101,7 +104,9 @@ func searched(ctx context.Context, o catalog.Catalog, accepts func(string) bool)
 		}
 		search := repo.NewSearch(accepts)
 		for _, b := range list {
-			if earlier, isKnown := byID[b.ID]; !isKnown || !catalog.IsWhole(earlier.Backup) && catalog.IsWhole(b) {
+			earlier, isKnown := byID[b.ID]
+			isBetterCopy := !catalog.IsWhole(earlier.Backup) && catalog.IsWhole(b)
+			if !isKnown || isBetterCopy {
 				byID[b.ID] = searchedBackup{b, repo, search}
 			}
 		}
@@ -109,7 +114,8 @@ func searched(ctx context.Context, o catalog.Catalog, accepts func(string) bool)
 	return lists.Map(slices.Sorted(maps.Keys(byID)), func(id string) searchedBackup { return byID[id] }), nil
 }
 
-// checkSource refuses a value of -in that no backup lists, unless one of them can't be read.
+// checkSourceExists returns an error if no backup contains the source that -in names. It returns nil if a backup can't
+// be read, since that backup may contain the source.
 func checkSource(backups []searchedBackup, name string) error {
 	var ids []string
 	for _, b := range backups {
@@ -129,15 +135,15 @@ func noSource(name string, ids []string) error {
 		Remedy: words.DidYouMean(name, ids, "to see the sources: requeen backup show latest -all")}
 }
 
-// fileSearch is a search that is under way.
+// fileSearch collects the results of a search for files across backups.
 type fileSearch struct {
 	opts     FindOptions
-	dir      string // in lower case: the end of the directory in which a match has to lie
+	dir      string // the lower-case suffix that a match's directory must have
 	versions map[view.Version]*view.FoundFile
-	searched int      // sources, in all backups
-	skipped  []string // sources
-	unread   []string // backups
-	failure  error    // the first
+	searched int      // the number of sources searched, summed over all backups
+	skipped  []string // the IDs of the sources that were skipped because they are streams
+	unread   []string // the IDs of the backups that could not be searched
+	failure  error    // the first error of the search
 }
 
 func (f *fileSearch) searchIn(ctx context.Context, b *searchedBackup) {
@@ -150,15 +156,18 @@ func (f *fileSearch) searchIn(ctx context.Context, b *searchedBackup) {
 		sources = catalog.SourcesNamed(&b.Backup, f.opts.Source)
 	}
 	for _, d := range sources {
-		if d.Missing || d.Kind != state.DataVolume && d.Kind != state.DataDirectory {
+		hasFiles := d.Kind == state.DataVolume || d.Kind == state.DataDirectory
+		if d.Missing || !hasFiles {
 			continue
 		}
-		if b.SnapshotOf(*d).Stream && f.opts.Source == "" { // as a database's own copy: its names are among its content
+		// A stream, such as a database's own copy, has no index: finding its file names means reading all of it.
+		if b.SnapshotOf(*d).Stream && f.opts.Source == "" {
 			f.skipped = lists.AppendNew(f.skipped, d.ID())
 			continue
 		}
 		matches, err := b.search.In(ctx, &b.Backup, *d)
-		if f.searched++; err != nil {
+		f.searched++
+		if err != nil {
 			f.fail(b.ID, err)
 		}
 		for _, m := range matches {
@@ -168,7 +177,8 @@ func (f *fileSearch) searchIn(ctx context.Context, b *searchedBackup) {
 }
 
 func (f *fileSearch) fail(backup string, err error) {
-	if f.unread = lists.AppendNew(f.unread, backup); f.failure == nil {
+	f.unread = lists.AppendNew(f.unread, backup)
+	if f.failure == nil {
 		f.failure = err
 	}
 }
@@ -188,30 +198,35 @@ func (f *fileSearch) add(backup string, d *state.BackupData, m repository.Match)
 	f.versions[v].Backups++
 }
 
-// sorted returns the versions of each file together, the oldest first.
+// sortedVersions returns the versions that were found, grouped by file, with the oldest version first.
 func (f *fileSearch) sorted() []view.FoundFile {
-	list := lists.Map(slices.Collect(maps.Values(f.versions)), func(found *view.FoundFile) view.FoundFile { return *found })
+	found := slices.Collect(maps.Values(f.versions))
+	list := lists.Map(found, func(file *view.FoundFile) view.FoundFile { return *file })
 	slices.SortFunc(list, func(a, b view.FoundFile) int {
 		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Path, b.Path), cmp.Compare(a.Last, b.Last))
 	})
 	return list
 }
 
-// result is an error where a backup could not be searched, or nothing was found.
+// resultError returns an error if a backup could not be searched or nothing was found, and otherwise nil. backups is
+// the number of backups in the search.
 func (f *fileSearch) result(backups int) error {
 	d := diag.Diagnostic{Severity: diag.Error}
 	switch {
 	case f.failure != nil:
-		d.Summary, d.Remedy = words.Count(len(f.unread), "backup", "backups")+" could not be searched", "to see what is wrong: requeen backup verify "+f.unread[0]
+		d.Summary = words.Count(len(f.unread), "backup", "backups") + " could not be searched"
+		d.Remedy = "to see what is wrong: requeen backup verify " + f.unread[0]
 		d.Detail = fmt.Sprintf("The file may also be in %s.", words.Some(f.unread))
 		if ds := terminal.Explain(f.failure); len(ds) > 0 {
-			d.Code, d.Detail, d.Remedy = ds[0].Code, strings.TrimSpace(d.Detail+" "+words.Sentence(ds[0].Summary)+" "+ds[0].Detail), cmp.Or(ds[0].Remedy, d.Remedy)
+			d.Code = ds[0].Code
+			d.Detail = strings.TrimSpace(d.Detail + " " + words.Sentence(ds[0].Summary) + " " + ds[0].Detail)
+			d.Remedy = cmp.Or(ds[0].Remedy, d.Remedy)
 		}
 	case f.searched == 0 && f.opts.Source != "":
 		return noSource(f.opts.Source, nil)
 	case len(f.versions) == 0:
-		d.Summary, d.Detail = fmt.Sprintf("No file name matches %q", f.opts.Text),
-			words.Count(backups, "backup was", "backups were")+" searched."
+		d.Summary = fmt.Sprintf("No file name matches %q", f.opts.Text)
+		d.Detail = words.Count(backups, "backup was", "backups were") + " searched."
 		d.Remedy = "try a shorter part of the name"
 	default:
 		return nil

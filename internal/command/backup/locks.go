@@ -16,8 +16,9 @@ import (
 	"github.com/requeen/requeen/internal/world/observe"
 )
 
-// copyLock takes the lock of the repository that is written to; where its storage can't
-// hold one, the cluster's, which keeps every other run of this cluster away.
+// lockRepositoryOrCluster acquires the lock of the repository that is about to be changed. If its storage does not
+// support locks, it acquires the cluster's lock instead, which excludes every other run of this cluster. consequence is
+// a clause for the error, such as "nothing was copied".
 func copyLock(ctx context.Context, to *repository.Repository, run, undone string, cluster clusterLocker) (apply.Lock, error) {
 	own, refused := to.Lock().Acquire(ctx, lock.Options{Run: run, FindDead: true})
 	if !errors.Is(refused, repoerr.ErrNoConditionalWrites) {
@@ -26,8 +27,8 @@ func copyLock(ctx context.Context, to *repository.Repository, run, undone string
 	return lockInstead(fmt.Sprintf("The storage of %s does not support locks", to.URL()), undone, cluster)
 }
 
-// lockInstead takes the cluster's lock for a repository that can't hold one, for the reason why.
-// undone is the clause that says what a failure means.
+// lockClusterInstead acquires the cluster's lock in place of a repository's lock. reason and consequence are clauses
+// for the error: why the repository can't be locked, and what the failure means for the command.
 func lockInstead(why, undone string, cluster clusterLocker) (lock apply.Lock, err error) {
 	held, err := cluster()
 	var other *apply.HeldError
@@ -44,15 +45,16 @@ func lockInstead(why, undone string, cluster clusterLocker) (lock apply.Lock, er
 		Remedy: "make sure that a manager answers (requeen status), then copy again. Or copy into a directory, which needs no manager: -to-url file:///PATH"}
 }
 
-// underLock stores something in a repository while no other run can: what it calls ends where the lock
-// is lost.
+// withRepositoryLock calls store while no other run can change the repository. The context of store is cancelled if the
+// lock is lost.
 func (s *Commands) underLock(ctx context.Context, to *repository.Repository, run string, store func(context.Context) error) error {
 	return s.under(ctx, func() (apply.Lock, error) {
 		return copyLock(ctx, to, run, "nothing was copied", s.clusterLocker(ctx, run))
 	}, store)
 }
 
-// under does something while the lock is held that take gives.
+// withLock calls do while it holds the lock that acquire returns, and waits if another run has that lock. The context
+// of do is cancelled if the lock is lost.
 func (s *Commands) under(ctx context.Context, take func() (apply.Lock, error), do func(context.Context) error) (err error) {
 	var lock apply.Lock
 	err = locking.NewWaiter(s.Workspace, s.planner.Interrupts).Retry(ctx, func() (err error) {
@@ -71,7 +73,7 @@ func (s *Commands) under(ctx context.Context, take func() (apply.Lock, error), d
 	return nil
 }
 
-// clusterLocker takes the cluster's lock. It returns nil if no manager answers.
+// clusterLocker acquires the cluster's lock. It returns a nil lock if no manager answers.
 type clusterLocker func() (apply.ClusterLock, error)
 
 func (s *Commands) clusterLocker(ctx context.Context, run string) clusterLocker {

@@ -15,19 +15,23 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Pin keeps a backup, whatever the keep rules say.
+// Pin protects a backup from removal by the keep rules.
 func (s *Commands) Pin(ctx context.Context, id, reason string) error {
 	pin := state.Pin{At: s.Now().UTC().Truncate(time.Second), Reason: reason}
-	return s.changePin(ctx, id, "pinned", func(ctx context.Context, r *repository.Repository, id string) error { return r.Pin(ctx, id, pin) })
+	return s.changePin(ctx, id, "pinned", func(ctx context.Context, r *repository.Repository, id string) error {
+		return r.Pin(ctx, id, pin)
+	})
 }
 
-// Unpin leaves a backup to the keep rules again.
+// Unpin removes a backup's pin, so that the keep rules apply to the backup again.
 func (s *Commands) Unpin(ctx context.Context, id string) error {
-	return s.changePin(ctx, id, "not pinned", func(ctx context.Context, r *repository.Repository, id string) error { return r.Unpin(ctx, id) })
+	return s.changePin(ctx, id, "not pinned", func(ctx context.Context, r *repository.Repository, id string) error {
+		return r.Unpin(ctx, id)
+	})
 }
 
-// changePin changes the pin of a backup wherever it is, and says where that was done. One repository
-// that can't be reached keeps no other from it.
+// changePin calls change for each repository, and prints the repositories in which the backup is now in newState
+// ("pinned" or "not pinned"). It continues after a repository fails.
 func (s *Commands) changePin(ctx context.Context, id, is string, change func(context.Context, *repository.Repository, string) error) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()

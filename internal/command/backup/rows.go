@@ -21,8 +21,8 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/contents"
 )
 
-// ShowRows shows the rows of the tables with a name in all backups, and how to undo a loss. Without a name it shows
-// the tables that lack most of their former rows.
+// ShowRows prints the row counts, across all backups, of the tables that match a name, and the command that restores
+// lost rows. Without a name, it prints the tables that have lost most of their rows.
 func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
@@ -45,7 +45,8 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 			return ctx.Err()
 		}
 		if failure != nil || !catalog.IsWhole(b.Backup) {
-			unread, err = append(unread, b.ID), cmp.Or(err, failure)
+			unread = append(unread, b.ID)
+			err = cmp.Or(err, failure)
 		} else {
 			search.add(&named)
 		}
@@ -58,8 +59,10 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 			diag.Diagnostic{Severity: diag.Error, Summary: "No backup has row counts for such a table",
 				Remedy: words.DidYouMean(opts.Text, lists.Set(search.others), "to see the tables: requeen backup show latest -all")})
 	}
-	screen, shown := s.Screen(s.Out), search.sorted()
-	screen.All, screen.CheckAdvice = opts.All, s.restoreChecker(ctx, nil)
+	screen := s.Screen(s.Out)
+	shown := search.sorted()
+	screen.All = opts.All
+	screen.CheckAdvice = s.restoreChecker(ctx, nil)
 	if len(shown) == 0 {
 		_, _ = fmt.Fprintln(s.Out, "The row counts show no table that has lost most of its rows. "+
 			"To see the counts of one table: requeen backup rows TABLE")
@@ -69,22 +72,27 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 	}
 	for i, h := range shown {
 		before, _, isBack := h.Loss()
+		if before == nil || isBack {
+			continue
+		}
 		hasSameCommand := func(o *view.TableHistory) bool {
 			other, _, isOtherBack := o.Loss()
-			return o.Source == h.Source && other != nil && !isOtherBack && other.Last == before.Last
+			isStillLost := other != nil && !isOtherBack
+			return isStillLost && o.Source == h.Source && other.Last == before.Last
 		}
-		if before != nil && !isBack && !slices.ContainsFunc(shown[i+1:], hasSameCommand) {
-			screen.RestoreBeforeLoss(h, lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.Last }).Backup, s.Chdir, workspace.AsOfFlag(s.AsOf))
+		if !slices.ContainsFunc(shown[i+1:], hasSameCommand) {
+			lastGood := lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.Last })
+			screen.RestoreBeforeLoss(h, lastGood.Backup, s.Chdir, workspace.AsOfFlag(s.AsOf))
 		}
 	}
 	return err
 }
 
-// rowSearch collects the histories of tables from backups, the oldest first.
+// rowSearch collects the history of each matching table's row count. Backups must be added oldest first.
 type rowSearch struct {
 	opts   FindOptions
 	tables []*view.TableHistory
-	others []string // the names of the tables that are not asked for
+	others []string // the names of the tables that do not match the search
 }
 
 func (r *rowSearch) add(b *state.Backup) {
@@ -98,18 +106,22 @@ func (r *rowSearch) add(b *state.Backup) {
 }
 
 func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Contents) {
-	find, source, isKnown := c.Index(), d.ID(), map[string]bool{}
+	find := c.Index()
+	source := d.ID()
+	isKnown := map[string]bool{}
 	for _, h := range r.tables {
 		if h.Source != source || d.ContentsLike(h.Database) != c {
 			continue
 		}
 		last := &h.Spans[len(h.Spans)-1]
 		t, isGone := find(last.Mark)
-		isDrop := func(o verdict.Drop) bool { return o.Was.Mark == t.Mark }
-		isRenamed := isGone && last.Rows > 0 && !last.Transient && !database.Named(c.Kind).IsCache && !slices.ContainsFunc(verdict.Drops(h.Database, *c), isDrop)
-		h.Database, h.HasAlarm = *c, d.HasLostRows() && (h.HasAlarm || slices.Contains(d.LostTables, t.Mark))
-		if isKnown[t.Mark] = true; t == last.Table {
-			last.Last, last.Backups = backup, last.Backups+1
+		isRenamed := isGone && looksRenamed(*last, t.Mark, h.Database, *c)
+		h.Database = *c
+		h.HasAlarm = d.HasLostRows() && (h.HasAlarm || slices.Contains(d.LostTables, t.Mark))
+		isKnown[t.Mark] = true
+		if t == last.Table {
+			last.Last = backup
+			last.Backups++
 		} else {
 			h.Spans = append(h.Spans, view.RowSpan{Table: t, IsGone: isGone, IsRenamed: isRenamed, First: backup, Last: backup, Backups: 1})
 		}
@@ -124,13 +136,25 @@ func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Con
 	}
 }
 
-// namesTable reports whether a typed text is a table's name, with or without its database. "" names all.
-func namesTable(text, name string) bool {
-	rest, fits := strings.CutSuffix("."+strings.ToLower(name), strings.ToLower(text))
-	return text == "" || fits && strings.TrimRight(rest, ".:/") != rest
+// looksRenamed reports whether a table that has disappeared between two backups was probably renamed: it had rows that
+// were meant to last, and their disappearance does not count as a loss. mark identifies the table.
+func looksRenamed(last view.RowSpan, mark string, before, after state.Contents) bool {
+	if last.Rows <= 0 || last.Transient || database.Named(after.Kind).IsCache {
+		return false
+	}
+	return !slices.ContainsFunc(verdict.Drops(before, after), func(o verdict.Drop) bool { return o.Was.Mark == mark })
 }
 
-// sorted returns the histories to show. The latest loss comes last, and the largest of those.
+// matchesTableName reports whether text is the table's name, with or without its database prefix. An empty text matches
+// every table.
+func namesTable(text, name string) bool {
+	rest, fits := strings.CutSuffix("."+strings.ToLower(name), strings.ToLower(text))
+	followsSeparator := strings.TrimRight(rest, ".:/") != rest
+	return text == "" || fits && followsSeparator
+}
+
+// historiesToShow returns the matching histories or, if no table was named, those with an unrepaired loss. They are
+// sorted by the time of the loss and then by its size, so the latest and largest loss comes last.
 func (r *rowSearch) sorted() []*view.TableHistory {
 	losses := map[*view.TableHistory]view.RowSpan{}
 	list := lists.Filter(r.tables, func(h *view.TableHistory) bool {
@@ -141,7 +165,11 @@ func (r *rowSearch) sorted() []*view.TableHistory {
 		alone := func(s *view.RowSpan) state.Contents {
 			return state.NewContents(h.Database.Kind, h.Database.Name, []state.Table{s.Table})
 		}
-		return r.opts.Text != "" || before != nil && !isBack && len(verdict.Drops(alone(before), alone(after))) > 0
+		if r.opts.Text != "" {
+			return true
+		}
+		isStillLost := before != nil && !isBack
+		return isStillLost && len(verdict.Drops(alone(before), alone(after))) > 0
 	})
 	slices.SortStableFunc(list, func(a, b *view.TableHistory) int {
 		return cmp.Or(cmp.Compare(losses[a].Last, losses[b].Last), cmp.Compare(losses[a].Rows, losses[b].Rows))
@@ -149,16 +177,22 @@ func (r *rowSearch) sorted() []*view.TableHistory {
 	return list
 }
 
-// withChangedRows adds the tables that differ between two backups to their other differences.
+// hasRowCounts reports whether a backup has recorded the row counts of the database that a table belongs to.
+func hasRowCounts(b *state.Backup, h *view.TableHistory) bool {
+	return b.Holds(h.Source) && b.Source(h.Source).ContentsLike(h.Database) != nil
+}
+
+// withChangedRows returns list with an added entry for each table whose row count differs between two backups.
 func withChangedRows(list []specdiff.Object, first, second *state.Backup) []specdiff.Object {
 	search := rowSearch{}
 	search.add(first)
 	search.add(second)
 	for _, h := range search.tables {
 		was, now := h.Spans[0], h.Spans[len(h.Spans)-1]
-		change, rows := specdiff.Changed, specdiff.Field{Path: "rows", Was: was.RowsWords(), Is: now.RowsWords()}
+		change := specdiff.Changed
+		rows := specdiff.Field{Path: "rows", Was: was.RowsWords(), Is: now.RowsWords()}
 		switch {
-		case was.First != first.ID && first.Holds(h.Source) && first.Source(h.Source).ContentsLike(h.Database) != nil:
+		case was.First != first.ID && hasRowCounts(first, h):
 			change, rows.Was = specdiff.Added, "0"
 		case now.IsGone:
 			change = specdiff.Removed

@@ -1,11 +1,11 @@
-// Package backup is the commands that work on stored backups, each in the file of its name.
+// Package backup implements the commands that work on stored backups. Each command is in the file with its name.
 //
-//  1. The workspace opens the repositories, and package catalog finds the backup that an ID, a time or "latest" means.
-//  2. list, show, diff, find, rows, files, dump and get read it, and change nothing. ui.go serves the same to a browser.
-//  3. verify and pin write a note beside it. check.go tries a repository before its first use.
+//  1. The workspace opens the repositories, and package catalog resolves an ID, a time or "latest" to a backup.
+//  2. list, show, diff, find, rows, files, dump and get only read the backup. ui.go serves the same data to a browser.
+//  3. verify and pin store a record next to the backup. check.go tests a repository before its first use.
 //  4. copy, import and remove change a repository under a lock (locks.go).
 //
-// backup run is in package schedule, and backup drill in package drill. A restore and a prune are plans.
+// backup run is in package schedule, and backup drill in package drill. Restoring and pruning are steps of a plan.
 package backup
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 )
 
-// Commands are the commands on stored backups.
+// Commands implements the commands that work on stored backups.
 type Commands struct {
 	*workspace.Workspace
 	planner *planning.Planner

@@ -15,7 +15,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// pruneSnapshots removes the incremental data of backups that are gone. What stays only takes room, so it fails no command.
+// pruneSnapshots deletes the incremental data of backups that have been removed. A failure is only printed as a note,
+// because leftover data costs nothing but space.
 func (s *Commands) pruneSnapshots(ctx context.Context, repo *repository.Repository) {
 	notes, err := repo.PruneSnapshots(ctx, true)
 	if err != nil {
@@ -26,13 +27,18 @@ func (s *Commands) pruneSnapshots(ctx context.Context, repo *repository.Reposito
 	}
 }
 
-// removeWithoutRoom removes a backup from a full repository under the cluster's lock. Its incremental data
-// go under the repository's lock too, if there is room for that by then.
+// removeFromFullRepository removes a backup from a repository that has no space for a lock. The caller must hold the
+// cluster's lock. If the removal frees enough space for the repository's lock, the backup's incremental data is pruned
+// under that lock.
 func (s *Commands) removeWithoutRoom(ctx context.Context, repo *repository.Repository, b *state.Backup, o lock.Options) error {
-	if err := repo.RemoveWithoutRoom(ctx, b.ID, o); err != nil || !slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) {
+	if err := repo.RemoveWithoutRoom(ctx, b.ID, o); err != nil {
 		return err
 	}
-	err := s.under(ctx, func() (apply.Lock, error) { return repo.Lock().Acquire(ctx, o) }, func(ctx context.Context) error {
+	if !slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) {
+		return nil
+	}
+	acquire := func() (apply.Lock, error) { return repo.Lock().Acquire(ctx, o) }
+	err := s.under(ctx, acquire, func(ctx context.Context) error {
 		s.pruneSnapshots(ctx, repo)
 		return nil
 	})
@@ -44,7 +50,8 @@ func (s *Commands) removeWithoutRoom(ctx context.Context, repo *repository.Repos
 	return err
 }
 
-// snapshotWords says what a check has proved of a source that restic holds.
+// describeSnapshotCheck returns a line that describes what the verification of a source stored in restic has
+// established.
 func snapshotWords(c repository.SnapshotCheck) string {
 	if c.Damage != "" {
 		return fmt.Sprintf("%s: all its data was decrypted and is intact, though %s", c.Source, c.Damage)

@@ -18,11 +18,11 @@ import (
 
 // UIOptions are the options of ServeUI.
 type UIOptions struct {
-	Listen    string // an address on loopback, with a port
+	Listen    string // a loopback address with a port
 	NoBrowser bool
 }
 
-// ServeUI serves the page until an interrupt.
+// ServeUI serves the web interface for browsing backups until the command is interrupted.
 func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
@@ -39,7 +39,8 @@ func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	if err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't listen on " + opts.Listen, Detail: err.Error() + ".", Remedy: "name a free port, such as -listen=127.0.0.1:8642"}
 	}
-	page, address := ui.NewServer(store), listener.Addr().String()
+	page := ui.NewServer(store)
+	address := listener.Addr().String()
 	_, port, _ := net.SplitHostPort(address)
 	_, _ = fmt.Fprintf(s.Out, "http://%s%s\n", address, page.Path())
 	_, _ = fmt.Fprintf(s.Err, "Anyone with this address can read your backups. Press Ctrl-C to stop.\n"+
@@ -55,16 +56,19 @@ func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	case <-ctx.Done():
 	}
 	stop()
-	patience, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // a dump removes its container
+	// A running dump needs time to remove its container.
+	patience, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
 	return errors.Join(err, server.Shutdown(patience))
 }
 
-// openBrowser opens an address where there is a desktop. It is printed in any case, so a failure is none.
+// openBrowser opens an address in the browser if there is a desktop. Failures are ignored, because the caller also
+// prints the address.
 func openBrowser(ctx context.Context, address string) {
 	program := "open"
 	if runtime.GOOS != "darwin" {
-		if program = "xdg-open"; os.Getenv("DISPLAY")+os.Getenv("WAYLAND_DISPLAY") == "" {
+		program = "xdg-open"
+		if os.Getenv("DISPLAY")+os.Getenv("WAYLAND_DISPLAY") == "" {
 			return
 		}
 	}

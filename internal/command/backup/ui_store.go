@@ -26,25 +26,27 @@ import (
 )
 
 const (
-	// overviewLife is how long the page shows an observation, and hostPatience until when a request waits for the hosts.
+	// overviewMaxAge is how long the page shows an observation before the hosts are observed again.
 	overviewLife = time.Minute
+	// hostWaitTimeout is how long a request waits for the observation of the hosts before it answers without it.
 	hostPatience = time.Second
 )
 
-// uiStore implements ui.Store. Only the one check that is at work uses its session.
+// uiStore implements ui.Store. Its Commands are not safe for concurrent use, so only one observation of the hosts runs
+// at a time.
 type uiStore struct {
 	session *Commands
 	open    catalog.Catalog
-	check   func() // observes the hosts, and completes overview
+	check   func() // observes the hosts, and adds the result to overview
 
 	mu       sync.Mutex
 	overview ui.Overview
-	checked  chan struct{} // closed once the hosts were checked
+	checked  chan struct{} // closed once the hosts have been observed
 	renewAt  time.Time
 	browsing map[*repository.Repository]*repository.Search
 
-	listing sync.Mutex // a Search serves one caller at a time
-	listed  ui.Place   // the last directory, which is asked for again with each of its pages and files
+	listing sync.Mutex // guards the next two fields, and each Search, which is not safe for concurrent use
+	listed  ui.Place   // the last directory listed, which each of its pages and files requests again
 	files   []ui.File
 }
 
@@ -58,24 +60,31 @@ func (s *Commands) newUIStore(ctx context.Context) (*uiStore, error) {
 		r, _, err := statuscommand.New(s.planner).Judge(ctx, observation.Knowledge{}, status.Defaults())
 		u.mu.Lock()
 		defer u.mu.Unlock()
-		u.overview.Config, u.overview.Report, u.overview.Failure, u.renewAt = s.Config(), r, err, s.Now().Add(overviewLife)
+		u.overview.Config = s.Config()
+		u.overview.Report, u.overview.Failure = r, err
+		u.renewAt = s.Now().Add(overviewLife)
 		close(u.checked)
 	}
 	return u, err
 }
 
-// Overview shows the backups first: hosts that are lost take long to fail.
+// Overview returns the backups at once, and observes the hosts in the background, because unreachable hosts take a long
+// time to fail. If mayRenew is set, it replaces an expired observation and waits briefly for the hosts.
 func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
-	s, patience := u.session, time.After(hostPatience)
+	s := u.session
+	patience := time.After(hostPatience)
 	u.mu.Lock()
-	if isOld := !u.renewAt.IsZero() && s.Now().After(u.renewAt); u.checked == nil || isOld && mayRenew {
+	isOld := !u.renewAt.IsZero() && s.Now().After(u.renewAt)
+	if u.checked == nil || isOld && mayRenew {
 		found := s.planner.Observer.ObserveRepositories(context.WithoutCancel(ctx))
 		u.overview = ui.Overview{Config: s.Config(), Repositories: found, Program: "requeen"}
 		if s.Chdir != "" { // the command may be pasted in any directory
 			u.overview.Program = strings.TrimSpace(view.Typed(s.Config().Dir, ""))
 		}
 		u.overview.Program += workspace.AsOfFlag(s.AsOf)
-		u.checked, u.renewAt, u.browsing = make(chan struct{}), time.Time{}, map[*repository.Repository]*repository.Search{}
+		u.checked = make(chan struct{})
+		u.renewAt = time.Time{}
+		u.browsing = map[*repository.Repository]*repository.Search{}
 		go u.check()
 	}
 	checked := u.checked
@@ -92,12 +101,14 @@ func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 	return u.overview
 }
 
-// holder returns a whole copy of a backup that the page has listed, and one of its sources.
+// findIntactCopy returns an intact copy of the backup that a page refers to, with its repository and the requested
+// source. It searches only the backups in the current overview.
 func (u *uiStore) holder(at ui.Place) (*repository.Repository, *state.Backup, state.BackupData, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, r := range u.overview.Repositories {
-		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == at.Backup && catalog.IsWhole(*b) }); b != nil && b.Holds(at.Source) {
+		b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == at.Backup && catalog.IsWhole(*b) })
+		if b != nil && b.Holds(at.Source) {
 			return u.open.Repositories[r.Name], b, *b.Source(at.Source), nil
 		}
 	}
@@ -127,7 +138,8 @@ func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	u.listed, u.files = dir, lists.Map(list, func(m repository.Match) ui.File {
+	u.listed = dir
+	u.files = lists.Map(list, func(m repository.Match) ui.File {
 		return ui.File{Name: m.Path, IsDirectory: m.IsDirectory, IsSpecial: m.IsSpecial, Target: m.Target, Size: m.Size, Modified: m.Modified}
 	})
 	return u.files, nil
@@ -135,30 +147,40 @@ func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {
 
 func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.Found, err error) {
 	dir, name := path.Split(strings.Trim(strings.ToLower(q.Text), "/"))
-	f, accepts := &fileSearch{dir: dir, versions: map[view.Version]*view.FoundFile{}}, nameMatcher(name)
+	f := &fileSearch{dir: dir, versions: map[view.Version]*view.FoundFile{}}
+	accepts := nameMatcher(name)
 	if q.Path != "" {
 		accepts = func(name string) bool { return name == path.Base(q.Path) }
 	}
 	backups, err := searched(ctx, u.open, accepts)
 	shown := u.Overview(ctx, false)
-	backups = lists.Filter(backups, func(b searchedBackup) bool { // a later one has no pages yet
+	// A backup that is newer than the overview has no pages yet.
+	backups = lists.Filter(backups, func(b searchedBackup) bool {
 		return slices.ContainsFunc(shown.Repositories, func(r state.Repository) bool {
 			return slices.ContainsFunc(r.Backups, func(o state.Backup) bool { return o.ID == b.ID })
 		})
 	})
 	for i := range backups {
-		backups[i].Data = lists.Filter(backups[i].Data, func(d state.BackupData) bool { return slices.Contains(q.Sources, d.ID()) })
-		if f.searchIn(ctx, &backups[i]); ctx.Err() != nil {
+		backups[i].Data = lists.Filter(backups[i].Data, func(d state.BackupData) bool {
+			return slices.Contains(q.Sources, d.ID())
+		})
+		f.searchIn(ctx, &backups[i])
+		if ctx.Err() != nil {
 			return found, ctx.Err()
 		}
 	}
 	for _, v := range f.sorted() {
 		if q.Path == "" || v.Path == q.Path {
-			found.Versions = append(found.Versions, ui.Version{File: ui.File{Name: v.Path, IsDirectory: v.IsDirectory, Size: v.Size, Modified: time.Unix(v.Modified, 0)},
-				Place: ui.Place{Backup: v.Last, Source: v.Source, Path: v.Path}, First: v.First, Backups: v.Backups})
+			found.Versions = append(found.Versions, ui.Version{
+				File:    ui.File{Name: v.Path, IsDirectory: v.IsDirectory, Size: v.Size, Modified: time.Unix(v.Modified, 0)},
+				Place:   ui.Place{Backup: v.Last, Source: v.Source, Path: v.Path},
+				First:   v.First,
+				Backups: v.Backups,
+			})
 		}
 	}
-	if found.Unsearched = f.skipped; f.failure != nil {
+	found.Unsearched = f.skipped
+	if f.failure != nil {
 		err = f.result(len(backups))
 	}
 	return found, err
@@ -194,7 +216,8 @@ func (u *uiStore) WriteFile(ctx context.Context, file ui.Place, to io.Writer) er
 	in, out := io.Pipe()
 	defer func() { _ = in.Close() }()
 	go func() { _ = out.CloseWithError(u.WriteFolder(ctx, file, out)) }()
-	entries, isWritten := archive.NewEntries(in), false
+	entries := archive.NewEntries(in)
+	isWritten := false
 	err := new(picks).each(entries, func(e archive.Entry) (err error) {
 		if e.Name == file.Path && e.Kind == archive.EntryFile {
 			_, err = io.Copy(to, entries)

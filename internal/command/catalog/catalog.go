@@ -1,5 +1,5 @@
-// Package catalog finds the backup, and the source in it, that a command names: by an ID, a time or "latest".
-// It has only the opened repositories, and contacts no host.
+// Package catalog resolves a command's argument (an ID, a time or "latest") to a backup, and a name to a source in that
+// backup. It reads only the opened repositories, and contacts no host.
 package catalog
 
 import (
@@ -18,16 +18,15 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Catalog are the repositories of a configuration that a command works on, by
-// their names.
+// Catalog finds backups in the repositories that a command has opened.
 type Catalog struct {
 	Config       *schema.Config
-	Repositories map[string]*repository.Repository
+	Repositories map[string]*repository.Repository // the opened repositories by name
 	Now          func() time.Time
-	Notes        io.Writer             // for the backups that "latest" passes over
-	OnLoss       func(context.Context) // called if a repository looks emptied; may be nil
+	Notes        io.Writer             // receives notes about the backups that "latest" skips
+	OnLoss       func(context.Context) // called if a repository seems to have lost backups; may be nil
 
-	readsOneSource bool // latest may then be a backup of some applications
+	readsOneSource bool // allows "latest" to be a backup of only some applications
 }
 
 // All returns the opened repositories, in the order of the configuration.
@@ -40,16 +39,16 @@ func (o Catalog) All() (list []*repository.Repository) {
 	return list
 }
 
-// RepositoryOptions say how a declared repository is opened; journal is where this machine
-// keeps the journals of runs, and what it has seen of repositories.
+// RepositoryOptions returns the options for opening a declared repository. journal is the directory in which this
+// machine keeps the journals of runs and its records of the repositories that it has seen.
 func RepositoryOptions(cfg *schema.Config, r schema.Repository, journal string) repository.Options {
 	return repository.Options{Name: r.Name, URL: r.URL, AsOf: r.AsOf, Cluster: cfg.Cluster.Name,
 		Recipients: r.Recipients, Plaintext: r.Plaintext, IdentityFile: r.Identity,
 		VerifyKeys: r.VerifyKeys, SignKey: signKey(r), Seen: SeenRepositories(journal)}
 }
 
-// SeenRepositories is where this machine notes which file:// repositories it has seen. No
-// cluster's label begins with a dot.
+// SeenRepositories returns the directory in which this machine records the file:// repositories that it has seen, or ""
+// without a journal directory. The name can't collide with a cluster's, because no cluster's label begins with a dot.
 func SeenRepositories(journal string) string {
 	if journal == "" {
 		return ""
@@ -57,10 +56,10 @@ func SeenRepositories(journal string) string {
 	return filepath.Join(journal, ".repositories")
 }
 
-// StoreTime bounds the try to store something.
+// ProbeTimeout limits how long a test of writing to a repository may take.
 const StoreTime = 30 * time.Second
 
-// signKey is where a repository's private key is.
+// signKey returns the file or the value of the private key that signs a repository's backups.
 func signKey(r schema.Repository) encryption.SignKey {
 	k := encryption.SignKey{File: r.SignKeyFile}
 	if r.SignKey.Known() {
@@ -69,13 +68,15 @@ func signKey(r schema.Repository) encryption.SignKey {
 	return k
 }
 
-// LooksEmptied reports whether a repository that could be listed has no backup, or a damaged one.
+// LooksEmptied reports whether a repository could be listed, but has no backups or a damaged one.
 func LooksEmptied(r state.Repository) bool {
-	return r.Problem == nil && (len(r.Backups) == 0 || slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem != nil }))
+	isDamaged := func(b state.Backup) bool { return b.Problem != nil }
+	return r.Problem == nil && (len(r.Backups) == 0 || slices.ContainsFunc(r.Backups, isDamaged))
 }
 
-// RecordDrill notes a drill in the repository that was read, and with each copy of the backup: that one may be all
-// that is left one day. It gives why it could not, "" where it could.
+// RecordDrill stores a drill's result in the repository that the drill read. Unless the drill found damage, it also
+// stores the result with every intact copy of the backup, since any copy may one day be the only one left. It returns
+// the text of the errors, or "" on success.
 func (o Catalog) RecordDrill(ctx context.Context, read *repository.Repository, b state.Backup, d state.Drill) string {
 	failures := []error{read.RecordDrill(ctx, b.ID, d)}
 	for _, name := range slices.Sorted(maps.Keys(o.Repositories)) {
@@ -84,7 +85,7 @@ func (o Catalog) RecordDrill(ctx context.Context, read *repository.Repository, b
 			continue
 		}
 		there, err := repo.Get(ctx, b.ID)
-		if err == nil && there.Problem == nil && !there.StoredDamaged() && there.SameAs(&b) {
+		if err == nil && IsWhole(there) && there.SameAs(&b) {
 			err = repo.RecordDrill(ctx, b.ID, d)
 		}
 		if !errors.Is(err, repoerr.ErrNotFound) {

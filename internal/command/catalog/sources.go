@@ -14,17 +14,20 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// FindHolder is FindWhole, of which latest is the newest backup that holds a source of data.
+// FindBackupWithSource finds an intact copy of a backup from which to read the named source. The ID "latest" means the
+// newest backup that holds that source.
 func (o Catalog) FindHolder(ctx context.Context, id, source string) (*repository.Repository, state.Backup, error) {
-	var none error // of the newest backup that holds any data
+	var none error // why the newest backup with any data does not match the source
 	known := false
 	repo, b, err := o.FindSource(ctx, id, source, func(b *state.Backup) string {
-		if found := SourcesNamed(b, source); len(found) > 1 { // an older backup that has one of them is not what is meant
+		// The name is ambiguous. Don't fall back to an older backup that has only one of the matches.
+		if found := SourcesNamed(b, source); len(found) > 1 {
 			return found[0].ID()
 		}
 		d, err := SourceIn(b, source)
-		if none == nil || !known && len(b.Data) > 0 {
-			none, known = err, len(b.Data) > 0
+		hasData := len(b.Data) > 0
+		if none == nil || !known && hasData {
+			none, known = err, hasData
 		}
 		if err != nil {
 			return ""
@@ -32,14 +35,14 @@ func (o Catalog) FindHolder(ctx context.Context, id, source string) (*repository
 		return d.ID()
 	})
 	var told diag.Diagnostic
-	if errors.As(err, &told) && told.Code == "" && none != nil { // no backup holds it
+	if errors.As(err, &told) && told.Code == "" && none != nil { // no backup holds the source
 		return nil, b, none
 	}
 	return repo, b, err
 }
 
-// SourcesNamed returns the sources of a backup that a name may mean: with or without their kind and @NODE, a
-// path also as a shell completes it. A source's ID or name as the backup has it counts before these.
+// SourcesNamed returns the sources in a backup that match a name. An exact ID or name takes precedence. Otherwise the
+// kind and the @NODE suffix are optional, and a path may have the trailing slash that a shell's completion adds.
 func SourcesNamed(b *state.Backup, name string) []*state.BackupData {
 	var exact, loose []*state.BackupData
 	for i := range b.Data {
@@ -59,6 +62,7 @@ func SourcesNamed(b *state.Backup, name string) []*state.BackupData {
 	return loose
 }
 
+// looselyMatchesSource reports whether name matches a source when the kind prefix and the @NODE suffix are ignored.
 func meansSource(name string, d *state.BackupData) bool {
 	name = strings.TrimSuffix(strings.TrimPrefix(name, d.Kind+"."), "@"+d.Node)
 	if path.IsAbs(name) {
@@ -68,7 +72,8 @@ func meansSource(name string, d *state.BackupData) bool {
 	return name == written || name == state.SourceSubject(d.Name)
 }
 
-// SourceIn returns what a backup says of the one volume, directory or file that a name means.
+// SourceIn returns the single volume, directory or file in a backup that matches name. It returns an error if there is
+// no match, several matches, or only an image or a missing source.
 func SourceIn(b *state.Backup, name string) (*state.BackupData, error) {
 	var ids, meant []string
 	for _, d := range b.Data {
@@ -83,8 +88,9 @@ func SourceIn(b *state.Backup, name string) (*state.BackupData, error) {
 	refuse := func(summary, detail, remedy string) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 	}
+	hasFiles := func(d *state.BackupData) bool { return d.Kind != state.DataImage }
 	switch {
-	case len(found) > 0 && !slices.ContainsFunc(found, func(d *state.BackupData) bool { return d.Kind != state.DataImage }):
+	case len(found) > 0 && !slices.ContainsFunc(found, hasFiles):
 		return nil, refuse(meant[0]+" is an image", "requeen backup files reads volumes, directories and single files.",
 			"to load the image on its nodes: requeen plan -restore="+b.ID+" -only="+meant[0])
 	case len(found) == 2 && found[0].Kind != found[1].Kind:

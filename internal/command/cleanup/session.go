@@ -1,5 +1,5 @@
-// Package cleanup is the command host cleanup: it lists what restores have set aside, asks, takes the locks,
-// observes again, and deletes what may still go.
+// Package cleanup implements the host cleanup command. It lists what restores have set aside, asks for approval,
+// acquires the locks, observes the hosts again, and deletes whatever is still safe to delete.
 package cleanup
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/world/observe"
 )
 
-// Cleaner deletes leftovers on hosts.
+// Cleaner deletes the directories and containers that restores and recoveries have left on hosts.
 type Cleaner struct {
 	*workspace.Workspace
 	observer *observation.Observer
@@ -28,7 +28,8 @@ func (s *Cleaner) observeHolders(ctx context.Context) (*state.State, error) {
 	return s.observer.Observe(ctx, observe.Options{VolumeHolders: true})
 }
 
-// checkNoInterruptedRun returns an error while a run on this machine is unfinished, since it may need what it set aside.
+// checkNoInterruptedRun returns an error while a run on this machine is unfinished, because that run may still need the
+// data that it set aside.
 func (s *Cleaner) checkNoInterruptedRun() error {
 	runs, err := s.InterruptedRuns()
 	if err != nil || len(runs) == 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/healthcheck"
@@ -27,35 +28,42 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// applicationDrill is a request to start one application from a backup.
+// drillRequest describes a drill of one application from one backup.
 type applicationDrill struct {
 	Backup                  state.Backup
 	Repository, Application string
-	On                      string // "" for the node with most of its data
-	Path, Text              string // a page that it must serve, and a text on that page
-	// keep is called after the judgement, while the application still runs. It may be nil.
+	On                      string // the node for the sandbox; "" selects the node with most of the application's data
+	Path, Text              string // a URL path that the application must serve, and a text that the page must contain
+	// keepRunning is called once the result is known, while the application still runs. It may be nil.
 	keep func(*drillRun)
-	// A schedule sets these. Its budget ends no drill once the data are restored, or none could wait for a health check.
-	budget    *time.Timer
+
+	// Only a scheduled drill sets the remaining fields.
+
+	// budgetTimer cancels the drill when its time is up. It is stopped once the data is restored, because otherwise no
+	// drill could wait for a health check.
+	budget *time.Timer
+	// maxBytes is the size of the largest application that may be drilled. 0 means no limit.
 	mostBytes int64
-	proved    string // a fingerprint with which the backup's images have started before
+	// provedFingerprint is the application's fingerprint in an earlier drill in which the backup's images started.
+	proved string
 }
 
-// drillRun is a drill under way.
+// drillRun is the state of one application's drill.
 type drillRun struct {
 	applicationDrill
 	outer    *Driller
-	earlier  *objection // of the last try; it stands if the next can't begin
+	earlier  *objection // the result of the previous attempt, which stands if the next attempt can't start
 	contents *drill.DrillContents
 	compared map[databaseKey]drill.Comparison
 	subject  *drill.DrillSubject
 	sandbox  *host.Sandbox
-	inside   *healthcheck.Checker
-	world    *effects.World // like inside, it reaches only the sandbox
+	inside   *healthcheck.Checker // checks the workloads in the sandbox
+	world    *effects.World       // reaches only the sandbox
 	proof    state.Proof
 }
 
-// drillApplication restores an application into a sandbox and judges it. It records nothing. Its only error is the context's.
+// drillApplication restores an application into a sandbox, checks it, and returns the result without storing it. The
+// only error that it returns is the context's.
 func (s *Driller) drillApplication(ctx context.Context, q applicationDrill) (state.Proof, error) {
 	d := &drillRun{applicationDrill: q, outer: s, proof: state.Proof{Application: q.Application, Backup: q.Backup.ID, At: s.Now().UTC()}}
 	var err error
@@ -64,7 +72,8 @@ func (s *Driller) drillApplication(ctx context.Context, q applicationDrill) (sta
 		return d.proof, ctx.Err()
 	}
 	d.proof.Fingerprint = d.contents.Subject(q.Application).Fingerprint(q.Path, q.Text)
-	// Upstreams start only after a failure: most proxies need none, and name every application of the server.
+	// The applications that this one forwards to (upstreams) are started only after a failure, because most proxies
+	// start without them, and name every application on the server.
 	for upstreams := d.try(ctx, nil); upstreams != nil; {
 		d.proof.At = s.Now().UTC()
 		upstreams = d.try(ctx, upstreams)
@@ -72,9 +81,11 @@ func (s *Driller) drillApplication(ctx context.Context, q applicationDrill) (sta
 	return d.proof, ctx.Err()
 }
 
-// try concludes the drill in a new sandbox, or returns a longer list of upstreams for the next try.
+// attempt runs the drill in a new sandbox, together with the given upstream applications. It returns nil when the drill
+// is finished, or a longer list of upstreams for another attempt.
 func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
-	d.subject, d.compared = d.contents.Subject(d.Application, upstreams...), map[databaseKey]drill.Comparison{}
+	d.subject = d.contents.Subject(d.Application, upstreams...)
+	d.compared = map[databaseKey]drill.Comparison{}
 	if obstacle := d.obstacle(); obstacle != nil {
 		d.conclude(cmp.Or(d.earlier, obstacle))
 		return nil
@@ -83,7 +94,7 @@ func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
 		d.conclude(cmp.Or(d.earlier, notJudged("%s", workspace.DescribeError(err))))
 		return nil
 	}
-	defer func() { _ = d.sandbox.Close() }() // Shortage has reported why it ended early
+	defer func() { _ = d.sandbox.Close() }() // Shortage has already reported why a sandbox stopped early
 	found := d.restore(ctx)
 	if found == nil {
 		found = d.await(ctx, d.patience(), func() *objection { return d.check(ctx) })
@@ -96,26 +107,30 @@ func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
 		d.earlier = found
 		return more
 	}
-	if d.conclude(found); d.keep != nil {
+	d.conclude(found)
+	if d.keep != nil {
 		d.keep(d)
 	}
 	return nil
 }
 
-// absentUpstreams returns the applications that failed workloads name, and that were not started. One that
-// lacks the Docker socket would fail again.
+// missingUpstreams returns the applications that the failed workloads refer to and that the drill has not started. It
+// ignores a workload that runs without something it needs, such as the Docker socket, because that workload would fail
+// again.
 func (d *drillRun) absentUpstreams(ctx context.Context, found *objection) (names []string) {
 	if found == nil || found.isCertain {
 		return nil
 	}
 	for _, w := range lists.Filter(found.culprits, func(w drill.DrillWorkload) bool { return len(w.Without) == 0 }) {
-		names = append(names, d.world.Drills.Upstreams(ctx, d.proof.Node, d.contents, w, lists.Filter(found.log, offline.MatchString))...)
+		networkErrors := lists.Filter(found.log, offline.MatchString)
+		names = append(names, d.world.Drills.Upstreams(ctx, d.proof.Node, d.contents, w, networkErrors)...)
 	}
 	return lists.Filter(names, func(name string) bool {
 		return !slices.Contains(d.applications(), name) && len(d.contents.Subject(name).NotStarted) == 0
 	})
 }
 
+// readBackupContents decrypts a backup, and returns the applications that a drill can start from it.
 func (s *Driller) drillContents(ctx context.Context, repository string, b state.Backup) (*drill.DrillContents, error) {
 	if err := s.Open(); err != nil {
 		return nil, err
@@ -123,13 +138,16 @@ func (s *Driller) drillContents(ctx context.Context, repository string, b state.
 	return s.reader().Drills.DrillContents(ctx, repository, b)
 }
 
+// printProgress prints a line of progress, unless the output is JSON. A scheduled drill prints it only in verbose mode.
 func (d *drillRun) progress(format string, args ...any) {
-	if isByHand := d.budget == nil; !d.outer.JSON && (isByHand || d.outer.Verbose) {
+	isManual := d.budget == nil
+	if !d.outer.JSON && (isManual || d.outer.Verbose) {
 		_, _ = fmt.Fprintf(d.outer.Err, format+"\n", args...)
 	}
 }
 
-// node returns the declared node that has most of the application's data, or else any that can be reached.
+// chooseNode returns the node for the sandbox: the requested one, or else the node with a connection that has most of
+// the application's data.
 func (d *drillRun) node() string {
 	best, most := "", int64(-1)
 	for _, n := range d.outer.Config().Nodes {
@@ -146,10 +164,11 @@ func (d *drillRun) node() string {
 	return cmp.Or(d.On, best)
 }
 
-// slowStart is the time after which a failed start of the sandbox is tried again. dockerd gives containerd only 15 s.
+// slowStartThreshold is how long a failed start of the sandbox must have taken to be retried. A slow host can cause
+// such a failure, because dockerd gives containerd only 15 s.
 const slowStart = 10 * time.Second
 
-// begin starts the sandbox.
+// startSandbox chooses a node, checks the size limit, and starts the sandbox on that node.
 func (d *drillRun) begin(ctx context.Context) (err error) {
 	b, bytes := d.subject.Backup, d.subject.Bytes
 	d.proof.Node = d.node()
@@ -165,8 +184,11 @@ func (d *drillRun) begin(ctx context.Context) (err error) {
 	for _, note := range d.subject.Without {
 		d.progress("  %s", note)
 	}
-	origin := lists.Find(b.Nodes, func(n state.BackupNode) bool { // a volume's name may have the hostname in it
-		return slices.ContainsFunc(b.Data, func(held state.BackupData) bool { return held.Kind == state.DataVolume && held.Node == n.Name })
+	// The sandbox takes this node's hostname, because a volume's name may contain it.
+	origin := lists.Find(b.Nodes, func(n state.BackupNode) bool {
+		return slices.ContainsFunc(b.Data, func(held state.BackupData) bool {
+			return held.Kind == state.DataVolume && held.Node == n.Name
+		})
 	})
 	options := host.SandboxOptions{Service: declared.Engine.Service, Hostname: origin.Hostname, Bytes: bytes,
 		Restic: slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() })}
@@ -183,11 +205,13 @@ func (d *drillRun) begin(ctx context.Context) (err error) {
 	return err
 }
 
+// startedApplications returns the names of the applications whose workloads the drill starts.
 func (d *drillRun) applications() []string {
 	return lists.Set(lists.Map(d.subject.Workloads, func(w drill.DrillWorkload) string { return w.Owner }))
 }
 
-// sandboxConfig returns a configuration whose only node replaces all nodes of a backup. It has no hook, schedule or retention.
+// sandboxConfig returns a configuration whose only node replaces all nodes of a backup. It has no hooks, schedule or
+// retention rules.
 func sandboxConfig(cfg *schema.Config, b state.Backup, repository, node string) *schema.Config {
 	former := slices.Concat(lists.Map(b.Data, func(d state.BackupData) string { return d.Node }),
 		lists.Map(b.Containers, func(c state.BackupContainer) string { return c.Node }),
@@ -199,7 +223,9 @@ func sandboxConfig(cfg *schema.Config, b state.Backup, repository, node string) 
 		}
 		data := schema.Data{Kind: held.Kind, Name: held.Name, Node: node, Volume: held.Volume, Path: held.Path, Timeout: 24 * time.Hour}
 		for _, declared := range cfg.Backups {
-			if o := lists.Find(declared.Data, func(o schema.Data) bool { return o.ID() == held.ID() }); o.Dump != nil && (data.Dump == nil || declared.Name == b.Backup) {
+			o := lists.Find(declared.Data, func(o schema.Data) bool { return o.ID() == held.ID() })
+			isPreferred := data.Dump == nil || declared.Name == b.Backup
+			if o.Dump != nil && isPreferred {
 				data.Dump = &schema.Dump{Service: o.Dump.Service, Kind: o.Dump.Kind, Command: o.Dump.Command, Restore: o.Dump.Restore}
 			}
 		}
@@ -209,29 +235,40 @@ func sandboxConfig(cfg *schema.Config, b state.Backup, repository, node string) 
 	}
 	connection := cfg.Node(node).Connection
 	connection.Local = false // the sandbox does not see this machine's files
-	return &schema.Config{Dir: cfg.Dir, SHA256: cfg.SHA256, Cluster: schema.Cluster{Name: cfg.Cluster.Name, UnlockKey: cfg.Cluster.UnlockKey},
-		Nodes:        []schema.Node{{Name: node, Address: "127.0.0.1", Role: schema.RoleManager, Connection: connection, Replaces: lists.Set(former)}},
-		Repositories: []schema.Repository{*cfg.Repository(repository)}, Backups: []schema.Backup{block},
-		Recovery: &schema.Recovery{ServiceTimeout: cmp.Or(cfg.Recovery, &schema.Recovery{}).ServiceTimeout}}
+	return &schema.Config{
+		Dir:     cfg.Dir,
+		SHA256:  cfg.SHA256,
+		Cluster: schema.Cluster{Name: cfg.Cluster.Name, UnlockKey: cfg.Cluster.UnlockKey},
+		Nodes: []schema.Node{{
+			Name: node, Address: "127.0.0.1", Role: schema.RoleManager, Connection: connection, Replaces: lists.Set(former),
+		}},
+		Repositories: []schema.Repository{*cfg.Repository(repository)},
+		Backups:      []schema.Backup{block},
+		Recovery:     &schema.Recovery{ServiceTimeout: cluster.RecoveryRules(cfg).ServiceTimeout},
+	}
 }
 
-// newPlanner returns a planner whose workspace reaches only the sandbox, and sees only the application's part of one backup.
+// newSandboxPlanner returns a planner whose workspace reaches only the sandbox, and sees only the application's part of
+// one backup.
 func (d *drillRun) newPlanner() *planning.Planner {
 	b := d.subject.Backup
 	b.Data = d.withoutPartialStores()
-	b.Only, b.Epoch, b.ParentEpoch, b.Suspect, b.Checked, b.Kind = nil, "", "", nil, nil, state.KindRegular
+	b.Kind = state.KindRegular
+	b.Epoch, b.ParentEpoch = "", ""
+	b.Only, b.Suspect, b.Checked = nil, nil, nil
 	images := lists.Map(d.subject.Workloads, func(w drill.DrillWorkload) string { return w.Image })
 	cfg := sandboxConfig(d.outer.Config(), b, d.Repository, d.proof.Node)
 	planner := planning.NewPlanner(d.outer.InSandbox(cfg, d.sandbox.Pool(), &b))
-	planner.AssumeImagesAbsent(images) // a sandbox reaches no registry
+	planner.AssumeImagesAbsent(images) // a sandbox can't reach a registry
 	return planner
 }
 
-// restore plans and applies -restore=ID -only=application.NAME in the sandbox.
+// restore plans and applies -restore=ID -only=application.NAME in the sandbox. It returns nil on success.
 func (d *drillRun) restore(ctx context.Context) *objection {
 	planner := d.newPlanner()
 	ws := planner.Workspace
-	d.inside, d.world = healthcheck.NewChecker(ws, planner.Observer, planner.Interrupts), effects.New(ws.Effects())
+	d.inside = healthcheck.NewChecker(ws, planner.Observer, planner.Interrupts)
+	d.world = effects.New(ws.Effects())
 	request := planning.Request{Restore: d.Backup.ID, Only: d.subject.Parts, SkipBackup: true, IsQuiet: true}
 	planned, err := planner.Plan(ctx, planning.Basis{}, request)
 	p := planned.Plan
@@ -243,7 +280,8 @@ func (d *drillRun) restore(ctx context.Context) *objection {
 	}
 	for _, held := range d.contents.Subject(d.Application).Backup.Data {
 		if held.Image != nil && d.proved == d.proof.Fingerprint {
-			_ = d.outer.reader().Restores.LendImage(ctx, d.proof.Node, held.Image.ID, d.world.Restores) // else the restore downloads the image
+			// If the node can't provide the image, the restore downloads it from the repository.
+			_ = d.outer.reader().Restores.LendImage(ctx, d.proof.Node, held.Image.ID, d.world.Restores)
 		}
 	}
 	journal, err := privatedir.New(ctx, "drill")
@@ -263,13 +301,16 @@ func (d *drillRun) restore(ctx context.Context) *objection {
 	return nil
 }
 
-// sink shows the steps that take time, and their progress every ten seconds.
+// progressSink returns an event sink that prints the long steps of a restore, and their progress every ten seconds. It
+// also stops the budget's timer once the data is restored.
 func (d *drillRun) sink(p *plan.Plan) apply.Sink {
 	var shown time.Time
 	return execution.SinkFunc(func(e apply.Event) {
-		switch kind := plan.Kind(e.Kind); {
+		kind := plan.Kind(e.Kind)
+		followsDataRestore := kind == plan.AwaitServices || kind == document.CheckRows
+		switch {
 		case e.Type == apply.RunStarted:
-		case e.Type == apply.StepStarted && (kind == plan.AwaitServices || kind == document.CheckRows) && d.budget != nil:
+		case e.Type == apply.StepStarted && followsDataRestore && d.budget != nil:
 			d.budget.Stop()
 		case e.Type == apply.StepDone && (kind == plan.LoadImage || kind == plan.RestoreVolume):
 			source := p.Steps[e.Step-1].DataRestore

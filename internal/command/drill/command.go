@@ -16,15 +16,14 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/host"
-	"github.com/requeen/requeen/schema"
 )
 
 // Options are the flags of backup drill.
 type Options struct {
-	On   string
-	Only []string // patterns of applications; nil tests the backup as a whole
-	Keep bool
-	// Report gets the result of a whole backup.
+	On   string   // the node that runs the drill
+	Only []string // patterns of the applications to start; nil tests the backup as a whole
+	Keep bool     // keeps the test copy running, and forwards its ports
+	// Report is called with the result of a drill of a whole backup.
 	Report func(context.Context, *repository.Repository, state.Backup, state.Drill)
 }
 
@@ -48,14 +47,14 @@ var errKeepsOne = diag.Diagnostic{Severity: diag.Error, Summary: "-keep needs ex
 // DrillLine is the result for one application, as a line of backup drill -json.
 type DrillLine struct {
 	state.Proof
-	Ports []ForwardedPort `json:"ports,omitempty"` // with -keep
+	Ports []ForwardedPort `json:"ports,omitempty"` // the forwarded ports; only with -keep
 }
 
-// ForwardedPort is a port of a test copy.
+// ForwardedPort is a port of a running test copy that is forwarded to this machine.
 type ForwardedPort struct {
-	Name    string `json:"name"` // of the service or container
+	Name    string `json:"name"` // the name of the service or container
 	Port    int    `json:"port"`
-	Address string `json:"address"` // on this machine's loopback
+	Address string `json:"address"` // the loopback address on this machine that leads to the port
 }
 
 // drillApplications drills the applications that -only names, one after the other.
@@ -84,9 +83,11 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 	if o.Keep && len(names) > 1 {
 		return errKeepsOne
 	}
-	for _, e := range cmp.Or(s.Config().Backup(b.Backup), &schema.Backup{}).Expect {
-		if !o.Keep && !slices.Contains(held, e.Application) {
-			_, _ = fmt.Fprintf(s.Err, "Warning: expect %q checks nothing, because backup %s has no such application. Use one of: %s\n", e.Application, b.ID, words.Few(held, 50))
+	if block := s.Config().Backup(b.Backup); block != nil && !o.Keep {
+		for _, e := range block.Expect {
+			if !slices.Contains(held, e.Application) {
+				_, _ = fmt.Fprintf(s.Err, "Warning: expect %q checks nothing, because backup %s has no such application. Use one of: %s\n", e.Application, b.ID, words.Few(held, 50))
+			}
 		}
 	}
 	var status error
@@ -95,12 +96,12 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 		wasKept := false
 		if o.Keep {
 			q.keep = func(d *drillRun) { wasKept, status = true, d.serve(ctx) }
-		} else { // an old page need not have today's text
+		} else { // -keep skips the page check, since an old backup's page need not contain today's text
 			expected := s.Config().Backup(b.Backup).Expectation(name)
 			q.Path, q.Text = expected.Path, expected.Text
 		}
 		proof, err := s.drillApplication(ctx, q)
-		if wasKept { // Ctrl-C is its ordinary end
+		if wasKept { // Ctrl-C is the normal way to end -keep
 			return status
 		} else if err != nil {
 			return err
@@ -113,7 +114,8 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 	return status
 }
 
-// showProof prints a result, and returns its exit status.
+// printResult prints the result of an application's drill. It returns an error with the exit status unless the
+// application is proved.
 func (s *Driller) showProof(p DrillLine) (status error) {
 	text := "starts; its content was not checked"
 	if p.Checked != "" {
@@ -123,7 +125,8 @@ func (s *Driller) showProof(p DrillLine) (status error) {
 		words.Span(p.Took.Round(time.Second)))
 	if p.Result != state.Proved {
 		verb := map[string]string{state.ProofFailed: "failed", state.NotJudged: "could not be judged in"}[p.Result]
-		text, status = fmt.Sprintf("%s %s the drill of backup %s: %s", p.Application, verb, p.Backup, words.Sentence(p.Reason)), terminal.ExitStatus(diag.ExitError)
+		text = fmt.Sprintf("%s %s the drill of backup %s: %s", p.Application, verb, p.Backup, words.Sentence(p.Reason))
+		status = terminal.ExitStatus(diag.ExitError)
 	}
 	if s.JSON {
 		return cmp.Or(terminal.WriteLines(s.Out, p), status)
@@ -143,10 +146,12 @@ func (s *Driller) showProof(p DrillLine) (status error) {
 	return cmp.Or(err, status)
 }
 
-// serve forwards the ports of a test copy until ctx ends.
+// forwardPorts forwards the ports of the test copy to this machine, prints the result, and waits until ctx is done or
+// the sandbox stops.
 func (d *drillRun) serve(ctx context.Context) error {
 	line := DrillLine{Proof: d.proof}
-	listening, _ := d.world.Drills.Listening(ctx, d.proof.Node) // the result says why a sandbox does not answer
+	// the drill's result explains a sandbox that does not answer
+	listening, _ := d.world.Drills.Listening(ctx, d.proof.Node)
 	for _, w := range d.subject.Workloads {
 		for _, port := range listening[w.ID()] {
 			address, err := host.Forward(ctx, d.dialer(w.Name, port))

@@ -20,6 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
@@ -28,16 +29,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/effects/contents"
 	"github.com/requeen/requeen/internal/world/effects/drill"
-	"github.com/requeen/requeen/schema"
 )
 
-// objection is the reason why an application is not proved.
+// drillProblem is the reason why a drill did not prove an application. A nil *drillProblem means that the drill passed.
 type objection struct {
-	result       string
-	reason       string // stored in clear: no log, no file's name
-	isCertain    bool
-	isIncomplete bool // a part is not in the backup
-	culprits     []drill.DrillWorkload
+	result       string                // state.ProofFailed or state.NotJudged
+	reason       string                // stored unencrypted, so it must not contain log lines or file names
+	isCertain    bool                  // the sandbox can't have caused the failure
+	isIncomplete bool                  // a part of the application is missing from the backup
+	culprits     []drill.DrillWorkload // the workloads that failed
 	log          []string
 }
 
@@ -57,6 +57,8 @@ func isDamage(err error) bool {
 	return errors.Is(err, repoerr.ErrDigest) || errors.As(err, new(*contents.DamagedError)) || terminal.Explain(err)[0].Code == diag.BackupDamaged
 }
 
+// readProblem converts an error from reading a backup. Damage is a certain failure, and any other error leaves the
+// application not judged.
 func unopened(err error) *objection {
 	if isDamage(err) {
 		return certainFailure("the backup is damaged", workspace.DescribeError(err))
@@ -64,7 +66,7 @@ func unopened(err error) *objection {
 	return notJudged("the backup can't be read: %s", workspace.DescribeError(err))
 }
 
-// obstacle returns an objection for which nothing has to be started, or nil.
+// problemBeforeStart returns a problem that is evident from the backup alone, without starting a sandbox, or nil.
 func (d *drillRun) obstacle() *objection {
 	switch s := d.subject; {
 	case len(s.Missing) > 0:
@@ -80,7 +82,7 @@ func (d *drillRun) obstacle() *objection {
 	return notJudged("it was stopped when the backup was made")
 }
 
-// unrestored returns the objection for a restore that has failed.
+// restoreProblem converts the error of a failed restore in the sandbox to the drill's problem.
 func (d *drillRun) unrestored(ctx context.Context, err error) *objection {
 	told := terminal.Explain(err)[0]
 	notBack, hasFinished := errors.AsType[*apply.NotBackError](err)
@@ -109,10 +111,12 @@ func (d *drillRun) unrestored(ctx context.Context, err error) *objection {
 	return found
 }
 
-// dockerAdvice matches the commands in a restore's messages, which would act on production.
+// adviceCommandPattern matches the commands that a restore's messages recommend. A drill removes them, because they
+// would act on production.
 var dockerAdvice = regexp.MustCompile(`[.;] [^.;\n]*: (docker|requeen) .*`)
 
-// verifyStored returns an error if the application's data are damaged, or the repository is away.
+// verifyStoredData returns an error if the application's data in the backup is damaged, or the repository can't be
+// reached.
 func (d *drillRun) verifyStored(ctx context.Context) error {
 	repo, err := repository.Open(ctx, d.outer.Effects().Repositories[d.Repository])
 	if err != nil {
@@ -121,7 +125,9 @@ func (d *drillRun) verifyStored(ctx context.Context) error {
 	defer func() { _ = repo.Close() }()
 	data := d.subject.Backup.Data
 	err = repo.VerifyWanted(ctx, d.Backup.ID, func(object string) bool {
-		return slices.ContainsFunc(data, func(held state.BackupData) bool { return held.Object == object && held.Folder == "" })
+		return slices.ContainsFunc(data, func(held state.BackupData) bool {
+			return held.Object == object && held.Folder == ""
+		})
 	})
 	for _, held := range data {
 		if err == nil && held.Folder != "" {
@@ -131,41 +137,53 @@ func (d *drillRun) verifyStored(ctx context.Context) error {
 	return err
 }
 
-// checkPatience is how long an application that runs may take to listen and answer.
+// defaultCheckTimeout is how long a running application may take to listen and answer, unless service_timeout is set.
 const checkPatience = 2 * time.Minute
 
 func (d *drillRun) patience() time.Duration {
-	return cmp.Or(cmp.Or(d.outer.Config().Recovery, &schema.Recovery{}).ServiceTimeout, checkPatience)
+	return cmp.Or(cluster.RecoveryRules(d.outer.Config()).ServiceTimeout, checkPatience)
 }
 
-// await repeats a check until it passes, or no more waiting helps.
+// retryCheck repeats check until it passes, fails for good, the sandbox stops or the timeout expires. It returns the
+// last problem, or nil.
 func (d *drillRun) await(ctx context.Context, patience time.Duration, check func() *objection) (found *objection) {
-	deadline, shown := time.Now().Add(patience), ""
-	_ = health.Poll(ctx, workspace.SystemClock{}, deadline, time.Second, func() (bool, error) { // the caller asks the context
+	deadline := time.Now().Add(patience)
+	shown := ""
+	// The caller checks the context's error.
+	_ = health.Poll(ctx, workspace.SystemClock{}, deadline, time.Second, func() (bool, error) {
 		found = check()
 		select {
 		case <-d.sandbox.Ended():
 			return true, nil
 		default:
 		}
-		isFinal := found == nil || found.result == state.ProofFailed && len(found.culprits) == 0
-		if !isFinal && found.reason != shown && time.Until(deadline) < patience-10*time.Second {
+		if found == nil {
+			return true, nil
+		}
+		if found.result == state.ProofFailed && len(found.culprits) == 0 { // no workload could still recover
+			return true, nil
+		}
+		hasWaitedLong := time.Until(deadline) < patience-10*time.Second
+		if found.reason != shown && hasWaitedLong {
 			shown = found.reason
 			d.progress("  waiting up to %s: %s", words.Span(time.Until(deadline).Round(time.Second)), shown)
 		}
-		return isFinal, nil
+		return false, nil
 	})
 	return found
 }
 
-// debtOf returns the debt for a workload of the drill: one replica has to run.
+// pendingCheckFor returns the health check for a workload in the sandbox, which requires one running replica.
 func (d *drillRun) debtOf(w drill.DrillWorkload) state.Debt {
 	if w.Kind == state.ContainerPart {
-		return state.Debt{Name: w.Name, Node: d.proof.Node, MayBeUnhealthy: true} // the restore's wait has compared its health
+		// The restore has already compared the container's health while it waited.
+		return state.Debt{Name: w.Name, Node: d.proof.Node, MayBeUnhealthy: true}
 	}
 	return state.Debt{Name: w.Name, Replicas: 1}
 }
 
+// checkApplication checks once that the workloads run and listen on their ports, that the databases have their rows,
+// and that the expected page is served. It returns the first problem, or nil.
 func (d *drillRun) check(ctx context.Context) *objection {
 	findings, unlisted := d.inside.JudgeOnce(ctx, lists.Map(d.subject.Workloads, d.debtOf))
 	listening, err := d.world.Drills.Listening(ctx, d.proof.Node)
@@ -188,7 +206,7 @@ func (d *drillRun) check(ctx context.Context) *objection {
 	return d.checkPage(ctx, listening)
 }
 
-// checkPage passes if any port of the application serves the expected page.
+// checkPage returns nil if any port of the application serves the expected page, or if no page is expected.
 func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *objection {
 	if d.Path == "" && d.Text == "" {
 		return nil
@@ -213,7 +231,7 @@ func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *ob
 	return found
 }
 
-// dialer connects to a port of the workload's current container.
+// dialer returns a function that connects to a port of the named workload's current container.
 func (d *drillRun) dialer(name string, port int) func(context.Context) (net.Conn, error) {
 	return func(ctx context.Context) (net.Conn, error) {
 		running, err := d.world.Drills.RunningContainers(ctx, d.proof.Node)
@@ -224,15 +242,17 @@ func (d *drillRun) dialer(name string, port int) func(context.Context) (net.Conn
 	}
 }
 
-// fetchPage follows redirects as a proxy in front of the application would serve them: each goes to the same port.
+// fetchPage requests path, and returns an error unless the response is successful and contains text. It sends every
+// redirect to the same port, as a proxy in front of the application would.
 func fetchPage(ctx context.Context, dial func(context.Context) (net.Conn, error), path, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	connect := func(context.Context, string, string) (net.Conn, error) { return dial(ctx) }
-	jar, _ := cookiejar.New(nil) // it has no error without options
+	jar, _ := cookiejar.New(nil) // New can't fail without options
 	client := http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true, DialContext: connect, DialTLSContext: connect},
 		CheckRedirect: func(next *http.Request, earlier []*http.Request) error {
-			if next.Header.Set("X-Forwarded-Proto", next.URL.Scheme); len(earlier) >= 10 {
+			next.Header.Set("X-Forwarded-Proto", next.URL.Scheme)
+			if len(earlier) >= 10 {
 				return http.ErrUseLastResponse
 			}
 			return nil
@@ -256,9 +276,11 @@ func fetchPage(ctx context.Context, dial func(context.Context) (net.Conn, error)
 	return err
 }
 
-// weigh adds the logs to a failure, and withdraws one that the sandbox may have caused. Ruined data prove nothing.
+// reviewResult returns the final problem of an attempt, or nil. It adds the failed workloads' logs, and changes the
+// result to "not judged" if the sandbox may have caused a failure, or if the application started from suspect data.
 func (d *drillRun) weigh(ctx context.Context, found *objection) *objection {
-	if suspect := lists.Pointer(d.subject.Backup.Data, (*state.BackupData).IsSuspect); found == nil && suspect != nil {
+	suspect := lists.Pointer(d.subject.Backup.Data, (*state.BackupData).IsSuspect)
+	if found == nil && suspect != nil {
 		return notJudged("it starts, but its copy of %s is at risk (%s)", suspect.ID(), diag.DataShrunk)
 	}
 	logs := map[string][]string{}
@@ -273,8 +295,15 @@ func (d *drillRun) weigh(ctx context.Context, found *objection) *objection {
 	return weighed(found, logs, d.subject.NotStarted)
 }
 
-var offline = regexp.MustCompile(`(?i)network is unreachable|network unreachable|ENETUNREACH|EAI_AGAIN|temporary failure (in name resolution|resolving)|could not be resolved|no such host|server misbehaving|could not resolve (host|address)|host not found in|(\[Errno -3\]|(getaddrinfo|to address|resolve).*:) Try again|UnknownHostException|bad address '`)
+// networkErrorPattern matches the log lines of a program that can't resolve or reach a host.
+var offline = regexp.MustCompile(`(?i)network is unreachable|network unreachable|ENETUNREACH|EAI_AGAIN|` +
+	`temporary failure (in name resolution|resolving)|could not be resolved|no such host|server misbehaving|` +
+	`could not resolve (host|address)|host not found in|` +
+	`(\[Errno -3\]|(getaddrinfo|to address|resolve).*:) Try again|UnknownHostException|bad address '`)
 
+// discountSandboxCauses adds the logs of the failed workloads to a problem, and changes its result to "not judged" if
+// the limits of the sandbox may explain every failure. notStarted describes the workloads that a drill can't start. If
+// there are any, even a drill without problems is not judged.
 func weighed(found *objection, logs map[string][]string, notStarted []string) *objection {
 	if found == nil && len(notStarted) > 0 {
 		return notJudged("%s. The rest started", words.Some(notStarted))
@@ -284,7 +313,8 @@ func weighed(found *objection, logs map[string][]string, notStarted []string) *o
 	}
 	var excuses []string
 	for _, w := range found.culprits {
-		found.log = append(found.log, lists.Map(logs[w.Name], func(line string) string { return w.Name + " | " + line })...)
+		prefixed := lists.Map(logs[w.Name], func(line string) string { return w.Name + " | " + line })
+		found.log = append(found.log, prefixed...)
 		switch {
 		case len(w.Without) > 0:
 			excuses = append(excuses, w.Name+" may need "+words.Some(w.Without))
@@ -297,18 +327,25 @@ func weighed(found *objection, logs map[string][]string, notStarted []string) *o
 		}
 	}
 	if len(excuses) == len(found.culprits) {
-		found.result, found.reason = state.NotJudged, found.reason+": "+words.Some(lists.Set(excuses))
+		found.result = state.NotJudged
+		found.reason += ": " + words.Some(lists.Set(excuses))
 	}
 	return found
 }
 
+// setResult fills in the drill's proof from its final problem. nil means that the application is proved.
 func (d *drillRun) conclude(found *objection) {
 	p := &d.proof
 	if found == nil {
-		p.Result, p.Checked, p.Took = state.Proved, d.checked(), d.outer.Now().Sub(p.At).Round(time.Millisecond)
+		p.Result = state.Proved
+		p.Checked = d.checked()
+		p.Took = d.outer.Now().Sub(p.At).Round(time.Millisecond)
 		return
 	}
-	p.Result, p.Reason, p.Certain, p.Incomplete = found.result, diag.Hide(found.reason), found.isCertain, found.isIncomplete
+	p.Result = found.result
+	p.Reason = diag.Hide(found.reason)
+	p.Certain = found.isCertain
+	p.Incomplete = found.isIncomplete
 	p.Log = lists.Map(found.log, func(line string) string {
 		return diag.Hide(strings.Join(strings.FieldsFunc(line, unicode.IsControl), " "))
 	})

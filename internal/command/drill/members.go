@@ -9,12 +9,14 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/drill"
 )
 
-// The restore in the sandbox asks the members of stores, as any other does.
+// Like any other restore, the restore in the sandbox checks the members of replicated stores.
 
-// unserved returns the objection for members that run, and do not serve. Those that know their peers by address don't meet
-// in a sandbox. Their logs show that, so the failure is not certain.
+// storeMemberProblem returns the problem for members of a replicated store that run, but do not serve requests. Members
+// that know their peers by address can't find each other in a sandbox, as their logs will show, so the failure is not
+// certain.
 func (d *drillRun) unserved(members []string) *objection {
-	culprits := lists.Filter(d.subject.Workloads, func(w drill.DrillWorkload) bool { return slices.Contains(members, w.Name) })
+	isMember := func(w drill.DrillWorkload) bool { return slices.Contains(members, w.Name) }
+	culprits := lists.Filter(d.subject.Workloads, isMember)
 	for i := range culprits {
 		culprits[i].IsDatabase = false
 	}
@@ -23,8 +25,9 @@ func (d *drillRun) unserved(members []string) *objection {
 		" are not working members of their replicated store"), culprits...)
 }
 
-// withoutPartialStores returns the drill's data, in which no source is a member of a store that the drill starts only in
-// part. It starts one task of each service, and only the application's own.
+// dataWithoutPartialMemberships returns the sources to restore. It clears the membership of each source whose
+// replicated store the drill starts only in part, so that the restore does not check that store. A drill starts one
+// task of each service, and only the application's own services.
 func (d *drillRun) withoutPartialStores() []state.BackupData {
 	data := slices.Clone(d.subject.Backup.Data)
 	for _, store := range d.Backup.ReplicatedStores() {

@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// recordProof stores the result of a drill by hand. That of an older backup says nothing about the application as
-// it is now, so it is left out. A repository that takes none is a warning.
+// recordProof stores the result of a manual drill in the repository, and only warns if that fails. It skips the result
+// if a newer good backup exists, because the result then says nothing about the application's current state.
 func (s *Driller) recordProof(ctx context.Context, repo *repository.Repository, p state.Proof) {
 	if s.AsOf != "" {
 		return
@@ -21,7 +21,8 @@ func (s *Driller) recordProof(ctx context.Context, repo *repository.Repository, 
 		isNewer := b.ID > p.Backup && b.UploadedAt.Before(p.At.Add(-p.Took))
 		return isGood && isNewer && state.Includes(b.Only, p.Application)
 	})
-	if p.Spent = 0; isOutdated {
+	p.Spent = 0
+	if isOutdated {
 		_, _ = fmt.Fprintln(s.Err, "status will not show this result, because there is a newer backup.")
 	} else if err == nil {
 		err = repo.RecordProof(ctx, p)

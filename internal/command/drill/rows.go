@@ -12,15 +12,16 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// rowCheck is the sandbox for the steps that compare rows before any client can change them.
+// rowCheck implements ports.Drill for the restore steps that compare row counts before any client can change them.
 type rowCheck struct {
 	*drillRun
 	shape               apply.Shape
-	clients, containers []string
-	abort               context.CancelCauseFunc // ends the restore when the sandbox fails
+	clients, containers []string                // the database clients to hold back, and those of them that are standalone containers
+	abort               context.CancelCauseFunc // cancels the restore if the sandbox fails
 }
 
-// planRowCheck returns a restore with those steps, if the application has clients of a database.
+// planRowCheck adds the steps that compare row counts to a restore's plan, and returns the port that runs them. If the
+// application has no database clients, it returns the unchanged plan and nil.
 func (d *drillRun) planRowCheck(p *plan.Plan, abort context.CancelCauseFunc) (*plan.Plan, ports.Drill) {
 	c := &rowCheck{drillRun: d, clients: d.subject.Clients(), abort: abort}
 	if len(c.clients) == 0 {
@@ -35,15 +36,18 @@ func (c *rowCheck) HoldClients(ctx context.Context) error {
 	return c.abortOn(c.world.Drills.HoldServices(ctx, c.shape, c.clients))
 }
 
-// CheckRows leaves a server that can't be counted alone for later, as it does SQLite files.
+// CheckRows compares the row counts while the clients are held back. SQLite files, and servers that can't be counted
+// without their clients, are left to the final check.
 func (c *rowCheck) CheckRows(ctx context.Context) {
-	c.await(ctx, c.patience()/2, func() *objection { return c.checkRows(ctx, state.SQLite) }) // check reports it again
+	// The final check reports any problem again.
+	c.await(ctx, c.patience()/2, func() *objection { return c.checkRows(ctx, state.SQLite) })
 }
 
 func (c *rowCheck) StartClients(ctx context.Context) error {
 	err := c.world.Drills.HoldServices(ctx, c.shape, nil)
 	if err == nil && len(c.containers) > 0 {
-		_, err = c.world.Scaling.StartContainers(ctx, c.shape, c.containers) // the restore reports each that does not run
+		// The restore reports each container that is not running.
+		_, err = c.world.Scaling.StartContainers(ctx, c.shape, c.containers)
 	}
 	return c.abortOn(err)
 }
@@ -57,10 +61,14 @@ func (c *rowCheck) abortOn(err error) error {
 
 type databaseKey struct{ application, source, kind, name string }
 
-// checkRows compares each database with the backup's record, once. It skips those of one kind.
+// compareRowCounts compares each database with the row counts in the backup, except for databases of skippedKind. It
+// returns the first problem, or nil. Each database is counted only once per attempt.
 func (d *drillRun) checkRows(ctx context.Context, skippedKind string) *objection {
 	for _, held := range d.subject.Backup.Data {
-		for _, db := range lists.Filter(held.Contents, func(db state.Contents) bool { return db.Kind != skippedKind }) {
+		for _, db := range held.Contents {
+			if db.Kind == skippedKind {
+				continue
+			}
 			key := databaseKey{held.Application, held.ID(), db.Kind, db.Name}
 			if _, isCounted := d.compared[key]; !isCounted {
 				c, err := d.world.Drills.CheckContents(ctx, d.proof.Node, held, db)
@@ -70,14 +78,15 @@ func (d *drillRun) checkRows(ctx context.Context, skippedKind string) *objection
 				d.compared[key] = c
 			}
 			if lack := d.compared[key].Lack; lack != "" {
-				return failureOf(lack) // not certain: the record was made after the copy
+				return failureOf(lack) // not certain, because the backup counted the rows after it copied the data
 			}
 		}
 	}
 	return nil
 }
 
-// checked describes the content that a drill without objections has found, or returns "". That of upstreams does not count.
+// describeCheckedContent describes the content that a successful drill has verified, such as "14 tables and its page",
+// or returns "". The content of upstream applications does not count.
 func (d *drillRun) checked() string {
 	var parts []string
 	for _, name := range d.subject.Own {
@@ -87,8 +96,11 @@ func (d *drillRun) checked() string {
 		}
 		for db, c := range d.compared {
 			store := d.subject.Backup.ReplicatedStoreOf(db.source)
-			if isCountedOnce := store == nil || !store.IsShown() || store[0].ID() == db.source; db.application == name && isCountedOnce {
-				counts["table"], counts["key"] = counts["table"]+c.Tables, counts["key"]+c.Keys
+			// The members of a replicated store have the same data, so only the first one counts.
+			isDuplicate := store != nil && store.IsShown() && store[0].ID() != db.source
+			if db.application == name && !isDuplicate {
+				counts["table"] += c.Tables
+				counts["key"] += c.Keys
 			}
 		}
 		for _, unit := range lists.Filter([]string{"table", "key"}, func(unit string) bool { return counts[unit] > 0 }) {

@@ -1,11 +1,11 @@
-// Package drill tries whether a backup comes back, away from production.
+// Package drill tests whether a backup can be restored, in isolation from production.
 //
-//  1. command.go takes the applications that a user names. turns.go takes those whose turn it is in a scheduled run.
+//  1. command.go drills the applications that a user names, and scheduled.go those that are due in a scheduled run.
 //  2. application.go starts a sandbox on a node, and runs an ordinary restore of one application in it.
-//  3. judge.go checks tasks, ports and a page, and rows.go the databases: proved, failed, or not judged.
-//  4. record.go stores that proof in the repository, where package verdict reads it.
+//  3. judge.go checks tasks, ports and a page, and rows.go the databases. The result is proved, failed or not judged.
+//  4. record.go stores the result in the repository, where package verdict reads it.
 //
-// Without -only, backup.go starts the swarm of a backup in a second engine, and unpacks its data.
+// Without -only, backup.go starts the backup's swarm in a second Docker daemon, and unpacks its data.
 package drill
 
 import (
@@ -21,7 +21,7 @@ type Driller struct {
 // New returns the Driller of a workspace.
 func New(ws *workspace.Workspace) *Driller { return &Driller{Workspace: ws} }
 
-// reader returns effects that share the backups which the command has decrypted.
+// cachingEffects returns effects on the real hosts that share the command's cache of decrypted backups.
 func (s *Driller) reader() *effects.World {
 	s.SharedWorld() // creates the cache
 	return s.NewWorld(s.Effects())

@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/drill"
 )
 
-// With the build tag lab, RQ_TESTONLY_PAUSE_IN_DRILL=1 makes backup drill wait once the second engine
-// leads, until its standard input is closed. That engine lives for less than a second otherwise.
+// With the build tag lab, RQ_TESTONLY_PAUSE_IN_DRILL=1 pauses backup drill from the moment the second Docker daemon is
+// the leader until the standard input is closed. Without the pause, that daemon runs for less than a second.
 func init() {
 	if os.Getenv("RQ_TESTONLY_PAUSE_IN_DRILL") == "" {
 		return

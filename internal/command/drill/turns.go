@@ -23,18 +23,21 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// DrillingFile is there while a scheduled run drills. A run that is killed then has made and reported its backup.
+// DrillMarkerPath returns the path of a file that exists while a scheduled run of the backup block is drilling. If a
+// killed run leaves the file behind, that run had already made and reported its backup.
 func (s *Driller) DrillingFile(block string) string {
 	return filepath.Join(s.JournalRoot(), "drilling:"+block)
 }
 
-// DrillInTurn drills applications from b until the budget is spent. It adds the results to the inventory in
-// outcome.
+// DrillDueApplications drills the due applications from backup b, one after the other, until the block's budget is
+// spent or the time end is reached. It adds the results to the inventory in outcome.
 func (s *Driller) DrillInTurn(
 	ctx context.Context, outcome assessment.Outcome, block *schema.Backup, b state.Backup, end time.Time,
 ) (hasDrilled bool, _ error) {
-	// Fingerprints cost downloads, so only the day's first run opens its backup for them alone.
-	sizes, fingerprints, isFirst := map[string]int64{}, map[string]string{}, isFirstOfDay(outcome.Inventoried, b)
+	sizes := map[string]int64{}
+	fingerprints := map[string]string{}
+	// Computing fingerprints requires downloads, so only the day's first run opens its backup just for them.
+	isFirst := isFirstOfDay(outcome.Inventoried, b)
 	hasChanged := func(last state.Proof) bool {
 		mayCompare := isFirst || len(fingerprints) > 0
 		return mayCompare && (last.Fingerprint == "" || last.Fingerprint != fingerprints[last.Application])
@@ -55,7 +58,8 @@ func (s *Driller) DrillInTurn(
 		return false, err
 	}
 	defer func() { _ = os.Remove(s.DrillingFile(block.Name)) }()
-	ctx, cancel := context.WithTimeout(ctx, end.Sub(s.Now())+10*time.Second) // with time to record the last result
+	// The extra time is for recording the last result.
+	ctx, cancel := context.WithTimeout(ctx, end.Sub(s.Now())+10*time.Second)
 	defer cancel()
 	driller := s.withRunKey()
 	repo, err := driller.openHolder(ctx, block, b.ID)
@@ -68,10 +72,12 @@ func (s *Driller) DrillInTurn(
 		return false, err
 	}
 	closed := whyClosed(ctx, repo, b)
-	if contents, err := driller.drillContents(ctx, repo.Name(), b); err == nil { // each drill reports an error
+	// If the backup can't be read, each drill reports the error.
+	if contents, err := driller.drillContents(ctx, repo.Name(), b); err == nil {
 		for _, name := range contents.Applications() {
 			subject, page := contents.Subject(name), block.Expectation(name)
-			sizes[name], fingerprints[name] = subject.Bytes, subject.Fingerprint(page.Path, page.Text)
+			sizes[name] = subject.Bytes
+			fingerprints[name] = subject.Fingerprint(page.Path, page.Text)
 		}
 	}
 	var good []string
@@ -101,6 +107,8 @@ func (s *Driller) DrillInTurn(
 	return true, nil
 }
 
+// isFirstBackupOfDay reports whether b is the only backup that its block has made from the same schedule host on that
+// local day.
 func isFirstOfDay(st *state.State, b state.Backup) bool {
 	day := func(b state.Backup) string { return b.Backup + b.ScheduledOn + b.TakenAt.Local().Format(time.DateOnly) }
 	return !slices.ContainsFunc(st.Repositories, func(r state.Repository) bool {
@@ -108,19 +116,25 @@ func isFirstOfDay(st *state.State, b state.Backup) bool {
 	})
 }
 
-// drillTurn runs one drill. It first records begun with a day's time: a drill that kills its run has had its turn.
+// runScheduledDrill runs one drill within its time limit. It first stores a placeholder result that uses up the day's
+// time budget, so that a drill which kills its run is not repeated at once.
 func (s *Driller) drillTurn(ctx context.Context, repo *repository.Repository, b state.Backup, turn verdict.Turn, begun state.Proof, end time.Time) (state.Proof, error) {
 	block := s.Config().Backup(b.Backup)
-	begun.Reason, begun.Spent, begun.Bytes = "its drill is still running, or was interrupted", block.DrillBudget.Time, min(turn.Bytes, turn.MostBytes)
+	begun.Reason = "its drill is still running, or was interrupted"
+	begun.Spent = block.DrillBudget.Time
+	begun.Bytes = min(turn.Bytes, turn.MostBytes)
 	if err := repo.RecordProof(ctx, begun); err != nil {
 		return begun, err
 	}
 	limited, cancel := context.WithTimeout(ctx, end.Sub(s.Now()))
 	defer cancel()
-	page, budget := block.Expectation(turn.Application), time.AfterFunc(turn.Limit, cancel)
+	page := block.Expectation(turn.Application)
+	budget := time.AfterFunc(turn.Limit, cancel)
 	defer budget.Stop()
-	p, err := s.drillApplication(limited, applicationDrill{Backup: b, Repository: repo.Name(), Application: turn.Application, Path: page.Path, Text: page.Text,
-		budget: budget, mostBytes: turn.MostBytes, proved: turn.Proved})
+	p, err := s.drillApplication(limited, applicationDrill{
+		Backup: b, Repository: repo.Name(), Application: turn.Application, Path: page.Path, Text: page.Text,
+		budget: budget, mostBytes: turn.MostBytes, proved: turn.Proved,
+	})
 	if err != nil && p.Result != state.Proved {
 		p = begun
 		p.Reason, p.Postponed = turn.Timeout, turn.Postpones
@@ -129,8 +143,8 @@ func (s *Driller) drillTurn(ctx context.Context, repo *repository.Repository, b 
 	return p, ctx.Err()
 }
 
-// withRunKey returns a Driller that opens backups with the run's key where this machine has no identity.
-// It shares the connections, and needs no Close.
+// withRunKey returns a Driller that decrypts backups with the run's temporary key if this machine has no usable
+// identity for a repository. The new Driller shares the connections of s, and needs no Close.
 func (s *Driller) withRunKey() *Driller {
 	cfg := *s.Config()
 	cfg.Repositories = lists.Map(cfg.Repositories, func(r schema.Repository) schema.Repository {
@@ -142,10 +156,11 @@ func (s *Driller) withRunKey() *Driller {
 	return New(s.WithConfig(&cfg))
 }
 
-// openHolder opens the first of a block's repositories that has a backup.
+// openRepositoryWithBackup opens the first of a backup block's repositories that contains the backup id.
 func (s *Driller) openHolder(ctx context.Context, block *schema.Backup, id string) (repo *repository.Repository, err error) {
 	for _, name := range block.Places() {
-		if repo, err = repository.Open(ctx, s.RepositoryOptions(s.Config(), *s.Config().Repository(name), s.JournalRoot())); err != nil {
+		options := s.RepositoryOptions(s.Config(), *s.Config().Repository(name), s.JournalRoot())
+		if repo, err = repository.Open(ctx, options); err != nil {
 			continue
 		}
 		if _, err = repo.Get(ctx, id); err == nil {
@@ -156,7 +171,8 @@ func (s *Driller) openHolder(ctx context.Context, block *schema.Backup, id strin
 	return nil, fmt.Errorf("backup %s can't be read: %w", id, err)
 }
 
-// whyClosed returns why the run's key does not open all of a backup, or "". Other errors are for the drill to find.
+// explainUndecryptable returns the reason why the run's key can't decrypt all objects of a backup, or "" if it can. It
+// ignores other errors, which the drill will report.
 func whyClosed(ctx context.Context, repo *repository.Repository, b state.Backup) string {
 	for _, o := range b.Stored {
 		switch in, err := repo.OpenOwn(ctx, b.ID, o.Name); {

@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Name returns the name for the block of a node that a configuration lacks.
+// Name returns an unused name for the block of a swarm node that the configuration does not declare yet.
 func Name(cfg *schema.Config, n state.SwarmNode) string {
 	name := nameOf(n)
 	for k := 2; cfg.Node(name) != nil; k++ {
@@ -16,22 +16,24 @@ func Name(cfg *schema.Config, n state.SwarmNode) string {
 	return name
 }
 
-// Login returns how a node that a configuration lacks is probably reached: at its address, like the declared ones.
-// Its host is empty if the swarm knows no address.
+// Login returns the likely connection to a swarm node that the configuration does not declare yet: the node's address,
+// with the login of the most similar declared node. The SSH host is empty if the swarm knows no address.
 func Login(cfg *schema.Config, n state.SwarmNode) schema.Connection {
 	model := loginModel(cfg, n)
 	like := model.Connection
-	c := schema.Connection{SSH: schema.Target{User: like.SSH.User, Host: new(maker).address(n, state.Host{})}, Become: like.Become, Timeout: like.Timeout}
+	target := schema.Target{User: like.SSH.User, Host: new(maker).address(n, state.Host{})}
+	c := schema.Connection{SSH: target, Become: like.Become, Timeout: like.Timeout}
 	switch like.SSH.Host {
 	case "":
 		c.SSH.User = "root"
-	case model.Address: // a port at another address may be a forwarded one
+	case model.Address: // The port is copied only in this case, because a port at another address may be forwarded.
 		c.SSH.Port = like.SSH.Port
 	}
 	return c
 }
 
-// OtherPort returns the SSH port to try if the node does not answer at its Login. 0 is ssh's default.
+// OtherPort returns the SSH port to try if the node does not answer on the connection that Login returns. 0 means ssh's
+// default port.
 func OtherPort(cfg *schema.Config, n state.SwarmNode) int {
 	if Login(cfg, n).SSH.Port != 0 {
 		return 0
@@ -49,7 +51,8 @@ func loginModel(cfg *schema.Config, n state.SwarmNode) (model schema.Node) {
 	return model
 }
 
-// likeness ranks a declared node as a model for the login of a new one.
+// loginSimilarity scores how likely a new swarm node is to use the same login as a declared node. A higher score is
+// more likely, and 0 means that the declared node has no SSH connection.
 func likeness(declared schema.Node, n state.SwarmNode) int {
 	if declared.Connection.SSH.Host == "" {
 		return 0
@@ -64,7 +67,7 @@ func likeness(declared schema.Node, n state.SwarmNode) int {
 	return rank
 }
 
-// Node makes a configuration of one node, whose host was observed through that connection.
+// Node returns a configuration that declares only the node n, whose host h was observed through the connection c.
 func Node(name string, n state.SwarmNode, h state.Host, c schema.Connection) Adopted {
 	m := &maker{in: Input{From: c, FromID: n.ID, Hosts: map[string]state.Host{n.ID: h}},
 		out: Adopted{Config: &schema.Config{}, Comments: map[string]string{}, IDs: map[string]string{}}}

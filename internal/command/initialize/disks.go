@@ -13,7 +13,7 @@ import (
 // UnlockKeyVariable is the environment variable from which a locked swarm's configuration takes the unlock key.
 const UnlockKeyVariable = "UNLOCK_KEY"
 
-// NodeID is the ID of a host's node. Its raft log has it where the certificate is lost.
+// NodeID returns the swarm node ID of a host, or "". It falls back to the raft log if the host's certificate is lost.
 func NodeID(h *state.Host) string {
 	if log := h.SwarmDir.Raft; log != nil {
 		return cmp.Or(h.NodeID(), log.NodeID)
@@ -21,7 +21,7 @@ func NodeID(h *state.Host) string {
 	return h.NodeID()
 }
 
-// SwarmID is the ID of a host's swarm. Its raft log has it where the certificate is lost.
+// SwarmID returns the ID of a host's swarm, or "". It falls back to the raft log if the host's certificate is lost.
 func SwarmID(h *state.Host) string {
 	if log := h.SwarmDir.Raft; log != nil {
 		return cmp.Or(h.SwarmID(), log.ClusterID)
@@ -29,20 +29,20 @@ func SwarmID(h *state.Host) string {
 	return h.SwarmID()
 }
 
-// HasManagerState reports whether a host's disk says which manager of which swarm it is.
+// HasManagerState reports whether a host's disk contains the state of a manager, including its node ID and swarm ID.
 func HasManagerState(h *state.Host) bool {
 	isManager := h.SwarmDir.HasRaft || h.SwarmDir.Role == state.RoleManager
 	return isManager && NodeID(h) != "" && SwarmID(h) != ""
 }
 
-// swarmOnDisks returns the swarm of the node FromID as the hosts' disks describe it: its ID, and each node's role,
-// hostname and address. What a disk may have an old value of, such as a label, is left out, so that a plan
-// recovers the swarm and changes nothing else.
+// swarmFromDisks reconstructs the swarm of the node FromID from the hosts' disks: its ID, and each node's role,
+// hostname and address. It omits values that may be outdated on a disk, such as labels, so that a plan recovers the
+// swarm and changes nothing else.
 func (m *maker) swarmOnDisks() state.Swarm {
 	from := m.in.Hosts[m.in.FromID]
 	s := state.Swarm{ID: SwarmID(&from)}
 	entries := m.entriesOnDisks(s.ID)
-	// A node that joined anew has left an entry at the same address. The one that its host confirms comes first.
+	// A node that rejoined has left an old entry with the same address. The entry that its host confirms sorts first.
 	rank := func(n state.SwarmNode) int {
 		switch {
 		case m.seen(n):
@@ -66,7 +66,7 @@ func (m *maker) swarmOnDisks() state.Swarm {
 		case SwarmID(&h) != "" && SwarmID(&h) != s.ID:
 			m.warn("A node is left out", fmt.Sprintf("The host of the %s is now in another swarm, %s.", describe(n), SwarmID(&h)),
 				"If that is the swarm that you want, run init again with -from set to that host, and a different -out.")
-		case h.Fresh() && !n.Votes(): // it has left, and the quorum does not depend on it
+		case h.Fresh() && !n.Votes(): // the node has left, and the quorum does not depend on it
 		default:
 			taken[address] = true
 			s.Nodes = append(s.Nodes, n)
@@ -75,8 +75,8 @@ func (m *maker) swarmOnDisks() state.Swarm {
 	return s
 }
 
-// entriesOnDisks returns the nodes of the furthest raft log. Where no log opens, it returns the managers that the
-// hosts knew last.
+// nodesFromDisks returns the swarm's nodes according to the most advanced raft log on the hosts. If no log can be read,
+// it returns the managers that the hosts last knew.
 func (m *maker) entriesOnDisks(swarmID string) []state.SwarmNode {
 	var furthest state.SwarmDir
 	var known []state.Peer
@@ -86,7 +86,9 @@ func (m *maker) entriesOnDisks(swarmID string) []state.SwarmNode {
 			continue
 		}
 		known = append(known, h.SwarmDir.Managers...)
-		if log := h.SwarmDir.Raft; log != nil && len(log.Members) > 0 && isFurther(log, furthest.Raft) {
+		log := h.SwarmDir.Raft
+		hasMembers := log != nil && len(log.Members) > 0
+		if hasMembers && isFurther(log, furthest.Raft) {
 			furthest = h.SwarmDir
 		}
 	}
@@ -111,11 +113,13 @@ func (m *maker) entriesOnDisks(swarmID string) []state.SwarmNode {
 	return slices.Collect(maps.Values(entries))
 }
 
+// isMoreAdvanced reports whether a raft log has a later term and index than other, which may be nil.
 func isFurther(log, other *state.RaftReport) bool {
 	return other == nil || cmp.Or(cmp.Compare(log.Term, other.Term), cmp.Compare(log.Index, other.Index)) > 0
 }
 
-// clusterOnDisks declares the cluster of a swarm that does not answer.
+// declareClusterFromDisks adds the cluster block for a swarm that does not answer, using only what the hosts' disks
+// show.
 func (m *maker) clusterOnDisks() {
 	c := schema.Cluster{Name: m.in.Name, ID: m.in.Swarm.ID, StrictStatus: true}
 	for _, h := range m.in.Hosts {
@@ -126,7 +130,8 @@ func (m *maker) clusterOnDisks() {
 	m.out.Config.Cluster = c
 }
 
-// warnOfLeftManager says what a plan does with a manager that has left a swarm which still counts it.
+// warnManagerHasLeft warns that a recovery will rejoin a manager that has left the swarm, but still counts towards its
+// quorum.
 func (m *maker) warnOfLeftManager(name string) {
 	m.comment("node "+name, "It has left the swarm.")
 	m.warn("A manager has left the swarm",

@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// incremental turns incremental storage on if restic can run here and on every host that answered. Otherwise a
-// comment says what is missing.
+// configureIncremental enables incremental storage for a backup block if restic can run on this machine and on every
+// host that answered. Otherwise it adds a comment that explains what is missing.
 func (m *maker) incremental(b *schema.Backup) {
 	block := "backup " + b.Name
 	if lack := m.resticLack(); lack.Exists() {
@@ -24,6 +24,8 @@ func (m *maker) incremental(b *schema.Backup) {
 		"is stored once. To store only those that no registry has: images = \"local\"")
 }
 
+// findResticProblem returns the first reason why restic can't run on an observed host or on this machine, if there is
+// one.
 func (m *maker) resticLack() state.ResticLack {
 	for _, name := range slices.Sorted(maps.Keys(m.out.IDs)) {
 		h := m.in.Hosts[m.out.IDs[name]]

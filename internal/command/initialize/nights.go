@@ -13,12 +13,14 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// runTime is added to a schedule's period for max_age, so that a backup is not overdue while it is made.
+// backupRunAllowance is added to a schedule's period to get max_age, so that a backup does not become overdue while the
+// next one is being made.
 const runTime = 2 * time.Hour
 
-// nights adds to the backup what it needs while nobody watches: retention, a schedule and notifications.
+// configureUnattendedRuns adds retention rules, a schedule and notifications to a backup block.
 func (m *maker) nights(b *schema.Backup) {
-	block, hourly := "backup "+b.Name, hourlyRetention(m.in.Schedule)
+	block := "backup " + b.Name
+	hourly := hourlyRetention(m.in.Schedule)
 	if m.in.IsUnused && !m.in.ForRecovery {
 		b.Keep = &schema.Keep{Last: 3, Hourly: hourly, Daily: 7, Weekly: 4, Monthly: 6, TimeZone: schema.DefaultTimeZone}
 		m.comment(block, "keep selects the backups to retain. The others are deleted after each new one.")
@@ -44,7 +46,8 @@ func (m *maker) nights(b *schema.Backup) {
 	}
 }
 
-// hourlyRetention returns the hourly rule that keeps a day of a schedule's backups. Losses are measured against them.
+// hourlyRetention returns the value of keep's hourly rule that retains one day of a schedule's backups, or 0 if the
+// schedule runs at most once a day. Those backups are the baseline for detecting data loss.
 func hourlyRetention(s *schema.Schedule) int {
 	if s == nil || s.Period() >= 24*time.Hour {
 		return 0
@@ -52,8 +55,11 @@ func hourlyRetention(s *schema.Schedule) int {
 	return int(math.Ceil(24 / max(s.Period().Hours(), 1)))
 }
 
+// configureSchedule adds the requested schedule to a backup block, with a matching max_age and, for incremental
+// backups, a drill budget.
 func (m *maker) schedule(b *schema.Backup) {
-	s, names := *m.in.Schedule, slices.Sorted(maps.Keys(m.out.IDs))
+	s := *m.in.Schedule
+	names := slices.Sorted(maps.Keys(m.out.IDs))
 	for _, name := range names {
 		if m.out.IDs[name] == m.in.FromID {
 			s.On = cmp.Or(s.On, name)
@@ -65,13 +71,14 @@ func (m *maker) schedule(b *schema.Backup) {
 		return
 	}
 	s.Authorize = true
-	b.Schedule, b.MaxAge = &s, s.Period()+min(s.Period(), runTime)
+	b.Schedule = &s
+	b.MaxAge = s.Period() + min(s.Period(), runTime)
 	reached := "the other nodes"
 	if strings.HasPrefix(m.in.Repository, "sftp:") {
 		reached += " and the SFTP server"
 	}
 	m.comment("backup "+b.Name, "schedule puts a timer on "+s.On+". authorize gives it an ssh key for "+reached+".")
-	if b.Incremental { // else the schedule can't open the images that earlier runs have stored
+	if b.Incremental { // otherwise the schedule can't decrypt the images that earlier runs have stored
 		b.DrillBudget = &schema.DrillBudget{Time: 5 * time.Minute, Gigabytes: schema.DefaultDrillGigabytes}
 		m.comment("backup "+b.Name, "drill starts a few applications a day from the new backup, in isolation.\n"+
 			"It downloads their data, which some providers charge for.")

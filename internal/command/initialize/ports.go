@@ -9,8 +9,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Observe observes further nodes with look, and adds the result. ids are their node IDs by their names. A node that
-// is not reached on the port of From is also tried on ssh's default port, because that port may be a forwarded one.
+// Observe observes more nodes by calling look, and adds the result to the input. ids maps their names to their node
+// IDs. A node that does not answer on the port of From is also tried on ssh's default port, because the port of From
+// may be forwarded.
 func (in *Input) Observe(nodes []schema.Node, ids map[string]string, look func([]schema.Node) (*state.State, error)) error {
 	observed, err := look(nodes)
 	if err != nil {
@@ -30,7 +31,9 @@ func (in *Input) Observe(nodes []schema.Node, ids map[string]string, look func([
 	if observed, err = look(retries); err != nil {
 		return err
 	}
-	observed.Hosts = slices.DeleteFunc(observed.Hosts, func(h state.Host) bool { return !IsBetterPort(h, in.Hosts[ids[h.Name]]) })
+	observed.Hosts = slices.DeleteFunc(observed.Hosts, func(h state.Host) bool {
+		return !IsBetterPort(h, in.Hosts[ids[h.Name]])
+	})
 	for _, h := range observed.Hosts {
 		in.usesDefaultPort = append(in.usesDefaultPort, ids[h.Name])
 	}
@@ -40,7 +43,10 @@ func (in *Input) Observe(nodes []schema.Node, ids map[string]string, look func([
 
 // IsBetterPort reports whether a second attempt to reach a host, on another port, got further than the first.
 func IsBetterPort(second, first state.Host) bool {
-	return first.Looked != state.Present && (second.Looked == state.Present || second.Answers && !first.Answers)
+	if first.Looked == state.Present {
+		return false
+	}
+	return second.Looked == state.Present || second.Answers && !first.Answers
 }
 
 // loginCommand returns the ssh command that logs in to a target.

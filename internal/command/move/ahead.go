@@ -2,7 +2,6 @@ package move
 
 import (
 	"context"
-	"slices"
 
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/words"
@@ -14,6 +13,7 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
+// copyAhead copies the newest backup to the new nodes of the declared move, so that the cut-over has less to transfer.
 func (s *mover) copyAhead(ctx context.Context, p *plan.Plan) error {
 	if err := s.runner.Interrupts.Err(); err != nil {
 		return err
@@ -39,8 +39,8 @@ func (s *mover) copyAhead(ctx context.Context, p *plan.Plan) error {
 	return nil
 }
 
-// copyAndCheck copies the newest backup ahead, and returns the plan that would restore it. It warns of services that
-// would not run as they do.
+// copyAheadAndPlanRestore copies the newest backup to the new nodes, and returns the plan that would restore it there.
+// It warns about services that would run differently on the new nodes.
 func (g *stages) copyAndCheck(ctx context.Context, m *state.Move) (*plan.Plan, error) {
 	ahead, err := g.plan(ctx, document.StageAhead, m, "")
 	if err == nil {
@@ -58,9 +58,12 @@ func (g *stages) copyAndCheck(ctx context.Context, m *state.Move) (*plan.Plan, e
 		return nil, err
 	}
 	for _, h := range trial.Hazards {
-		if slices.Contains([]string{diag.ConstraintDropped, diag.LinkMoved, diag.ServiceWontRun, diag.OtherArchitecture}, h.Code) {
+		switch h.Code {
+		case diag.ConstraintDropped, diag.LinkMoved, diag.ServiceWontRun, diag.OtherArchitecture:
 			row, _ := diag.Lookup(h.Code)
-			g.before.Screen(g.before.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: h.Code, Summary: row.Title, Detail: h.Text, Remedy: h.Remedy}})
+			g.before.Screen(g.before.Err).Diagnostics(diag.Diagnostics{{
+				Severity: diag.Warning, Code: h.Code, Summary: row.Title, Detail: h.Text, Remedy: h.Remedy,
+			}})
 		}
 	}
 	return trial, nil

@@ -8,8 +8,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// continued returns the recorded cut-over that an approved plan continues, or nil if the plan begins one. The plan
-// that has begun a cut-over continues it on any machine and at any time, unless that loses data.
+// cutOverToResume returns the recorded cut-over that an approved plan continues, or nil if the plan starts a new one.
+// It returns an error if the plan is stale or has expired. The plan that started a cut-over may continue it on any
+// machine and at any time, unless that would lose data.
 func continued(p *plan.Plan, digest string, record *state.Move, now time.Time) (*state.Move, error) {
 	isOwn := record != nil && record.PlanDigest == digest
 	switch {
@@ -27,9 +28,17 @@ func continued(p *plan.Plan, digest string, record *state.Move, now time.Time) (
 	return nil, staleMove(movedOn)
 }
 
-// losesDataIfContinued reports whether the new side has writes that a return would drop, or would start without some data.
+// losesDataIfContinued reports whether continuing a cut-over would discard writes on the new nodes by returning to the
+// old ones, or would start the new nodes without some of their data.
 func losesDataIfContinued(m *state.Move) bool {
-	return m.Phase == state.MoveReturning && m.HasStarted || m.Phase == state.MoveStarting && m.LacksData
+	switch m.Phase {
+	case state.MoveReturning:
+		return m.HasStarted
+	case state.MoveStarting:
+		return m.LacksData
+	default:
+		return false
+	}
 }
 
 const movedOn = "The move has changed since the plan was made"

@@ -16,14 +16,15 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// setOldCopiesAside runs the set-aside step on the copies that the approved plan names. A failure is only a warning:
-// it loses nothing, whereas a cut-over that stays open blocks all backups.
+// setOldCopiesAside renames the copies of the data on the old nodes that the approved plan lists. A failure is only a
+// warning, because it loses nothing, whereas a cut-over that stays open blocks all backups.
 func (c *cutOver) setOldCopiesAside(ctx context.Context, m *state.Move, moved *cluster.Cluster) error {
 	if len(c.reviewed.Move.SetAside) == 0 {
 		return nil
 	}
 	c.begin(plan.SetAside)
-	restores, token := effects.New(c.during.Effects()).Restores, max(locking.HighestToken(moved.Observed), 1)
+	restores := effects.New(c.during.Effects()).Restores
+	token := max(locking.HighestToken(moved.Observed), 1)
 	for _, planned := range c.reviewed.Move.SetAside {
 		old := state.MovedCopy(planned)
 		if why := moved.Moves.ReasonToKeepOldCopy(m, old); why != "" {

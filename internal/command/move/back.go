@@ -19,7 +19,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// StopNew implements Sides.
+// StopNew implements CutOverSteps.
 func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 	c.beginReturn(ctx, m)
 	c.hadStarted = true
@@ -53,14 +53,15 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 	return err
 }
 
-// answers reports whether the engine of a node was reached.
+// dockerAnswers reports whether the Docker daemon of a node answered in an observation.
 func answers(st *state.State, node string) bool {
 	h := st.Host(node)
 	return h != nil && h.Engine.Answered == state.Present
 }
 
-// confirmOff returns the new nodes that don't answer, once the user has said that they are off. After a finished move
-// only a person can say that, because -move is needed there in any case.
+// confirmNodesOff returns the new nodes that don't answer, after the user has confirmed that they are switched off.
+// After a finished move, -auto-approve is no confirmation: -move is required in that case anyway, so the flag says
+// nothing about the nodes.
 func (s *mover) confirmOff(ctx context.Context, m *state.Move) ([]string, error) {
 	st, err := s.openView(s.Declared().DuringMove()).observe(ctx)
 	if err != nil {
@@ -79,6 +80,7 @@ func (s *mover) confirmOff(ctx context.Context, m *state.Move) ([]string, error)
 		"Nothing was changed.", "the new nodes to the configuration and make them reachable, or run this on a terminal")
 }
 
+// drainNewNodes drains the new nodes, if the move replaces nodes within a swarm.
 func (c *cutOver) drainTargets(ctx context.Context, m *state.Move) error {
 	if !m.ReplacesNodes() {
 		return nil
@@ -93,17 +95,19 @@ func (c *cutOver) drainTargets(ctx context.Context, m *state.Move) error {
 	return err
 }
 
-// StartOld implements Sides. A service that does not run again is reported, and does not keep the move open.
+// StartOld implements CutOverSteps. A service that fails to start again is reported, but does not keep the move open.
 func (c *cutOver) StartOld(ctx context.Context, m *state.Move) (err error) {
 	c.beginReturn(ctx, m)
 	homes := map[string]string{}
 	for _, n := range m.Nodes {
-		if homes[n.Name] = n.ID; m.ReplacesNodes() {
+		homes[n.Name] = n.ID
+		if m.ReplacesNodes() {
 			err = errors.Join(err, c.old.SetAvailability(ctx, n.ID, n.Availability))
 		}
 	}
 	if !m.Whole {
-		err = errors.Join(err, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string { return s.Constraints }))
+		originalConstraints := func(s state.MovedService) []string { return s.Constraints }
+		err = errors.Join(err, c.old.PlaceServices(ctx, m, originalConstraints))
 	}
 	if err := errors.Join(err, c.old.ResetServices(ctx, m), c.old.NameServices(ctx, m, m.Origins())); err != nil {
 		return err
@@ -124,19 +128,22 @@ func (c *cutOver) StartOld(ctx context.Context, m *state.Move) (err error) {
 	if m.Whole {
 		return nil
 	}
-	_, err = c.command.recordHomesIn(ctx, c.during) // so that the restores on the new side never count
+	// so that the data restored on the new nodes never becomes the data home
+	_, err = c.command.recordHomesIn(ctx, c.during)
 	return err
 }
 
-// beginReturn is called before the first effect of a return. An interrupt that has caused it does not end it.
+// beginReturn starts the step that returns to the old nodes, and must be called before that step changes anything. An
+// interrupt that caused the return does not also cancel it.
 func (c *cutOver) beginReturn(ctx context.Context, m *state.Move) {
 	if c.current == plan.GoBack {
 		return
 	}
 	if c.mayGoOn() != nil {
-		c.interrupt, c.wasInterrupted = nil, true
+		c.interrupt = nil
+		c.wasInterrupted = true
 		for _, v := range []*clusterView{c.before, c.during, c.after} {
-			v.runner.Interrupts.IgnoreCancellation() // of a CI job
+			v.runner.Interrupts.IgnoreCancellation() // a cancelled CI job must still finish the return
 		}
 	}
 	c.hasStepFailed = true
@@ -144,13 +151,16 @@ func (c *cutOver) beginReturn(ctx context.Context, m *state.Move) {
 	c.warnIfNotClosed(ctx, m)
 }
 
-// warnIfNotClosed closes the journals of the stages. One that stays open keeps no application down.
+// closeInterruptedOrWarn closes the journals of the move's interrupted stages. A failure is only a warning, because an
+// open journal keeps no application stopped.
 func (c *cutOver) warnIfNotClosed(ctx context.Context, m *state.Move) {
 	if err := c.closeInterrupted(ctx, m.Whole); err != nil {
 		c.before.Warn("An interrupted part of the move could not be cleaned up", err)
 	}
 }
 
+// abandon returns the applications to the old nodes after asking for approval, and reports whether it has handled the
+// command. It returns false if no cut-over is open and isForced (the -move flag) is not set.
 func (s *mover) abandon(ctx context.Context, isForced bool) (bool, error) {
 	record := s.openRecordView()
 	if _, err := record.observe(ctx); err != nil {

@@ -7,31 +7,36 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Sides acts on the old and the new side. Every method may be called again after an interruption.
+// CutOverSteps are the actions on the old and the new nodes that make up a cut-over and its return. Every method must
+// be safe to call again after an interruption.
 type Sides interface {
-	// Record stores the record, or removes it for nil.
+	// Record stores the move's record in the swarm, or removes the record if m is nil.
 	Record(ctx context.Context, m *state.Move) error
-	// CatchUp copies ahead and checks the new side, while the old one runs. It returns what is to move.
+	// CatchUp copies the latest data to the new nodes and checks them, while the applications still run on the old
+	// nodes. It returns a description of what will move.
 	CatchUp(ctx context.Context) (*state.Move, error)
-	// StopOld stops the old side so that it stays stopped, and returns the ID of a backup with all its writes.
+	// StopOld stops the applications on the old nodes so that they stay stopped. It returns the ID of a backup that
+	// contains all their writes.
 	StopOld(ctx context.Context, m *state.Move) (backup string, err error)
-	// Restore gives the new side those data, and starts nothing.
+	// Restore restores that backup on the new nodes, and starts nothing.
 	Restore(ctx context.Context, m *state.Move) error
-	// StartNew returns once all runs on the new side. It replaces no data that the new side may have written to.
+	// StartNew returns once all applications run on the new nodes. It never replaces data that they may have written.
 	StartNew(ctx context.Context, m *state.Move) error
-	// RetireOld sets the old copies aside, and takes the schedule from the old side and its nodes out of a swarm that stays.
+	// RetireOld sets the old copies of the data aside, and removes the schedules from the old nodes. In a move within a
+	// swarm, it also removes the replaced nodes from the swarm.
 	RetireOld(ctx context.Context, m *state.Move) error
-	// StopNew stops the new side so that it stays stopped.
+	// StopNew stops the applications on the new nodes so that they stay stopped.
 	StopNew(ctx context.Context, m *state.Move) error
-	// StartOld starts the old side as it was.
+	// StartOld starts the applications on the old nodes as they were before the cut-over.
 	StartOld(ctx context.Context, m *state.Move) error
 }
 
-// Error is a cut-over that has failed after its first effect.
+// CutOverError is the error of a cut-over that failed after it had changed something.
 type Error struct {
 	Cause error
-	// IsBack reports that the old side runs again. Return is why it does not, where that was tried.
+	// HasReturned reports that the applications run on the old nodes again.
 	IsBack bool
+	// ReturnErr is the error of a failed attempt to return to the old nodes.
 	Return error
 }
 
@@ -40,11 +45,11 @@ func (e *Error) Error() string { return errors.Join(e.Cause, e.Return).Error() }
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Cause }
 
-// CutOver makes a cut-over, or continues the open one. If its own fails, it returns to the old side. One that it
-// continues stays as it is then: the new side may have taken writes for hours.
+// CutOver runs a new cut-over, or continues open if that is not nil. If a new cut-over fails, it returns to the old
+// nodes. If a continued cut-over fails, it stays as it is, because the new nodes may have accepted writes for hours.
 func CutOver(ctx context.Context, s Sides, open *state.Move) (*state.Move, error) {
 	if open != nil && (open.Phase == state.MoveStopping || open.Phase == state.MoveReturning) {
-		// The last backup has to see the applications run.
+		// Start again from the old nodes, because the last backup must see the applications running.
 		if err := GoBack(ctx, s, open); err != nil {
 			return open, &Error{Cause: err}
 		}
@@ -73,6 +78,7 @@ func CutOver(ctx context.Context, s Sides, open *state.Move) (*state.Move, error
 	return m, &Error{Cause: err, IsBack: failure == nil, Return: failure}
 }
 
+// runRemainingPhases runs a cut-over from its current phase to the end, and records each new phase.
 func advance(ctx context.Context, s Sides, m *state.Move) (err error) {
 	for err == nil && m.Phase != state.MoveDone {
 		var next state.MovePhase
@@ -96,13 +102,16 @@ func advance(ctx context.Context, s Sides, m *state.Move) (err error) {
 	return err
 }
 
-// enter changes m before the record: a write that fails may have been stored all the same.
+// enterPhase sets and records the phase of a move. It updates m even if recording fails, because the failed write may
+// have been stored anyway.
 func enter(ctx context.Context, s Sides, m *state.Move, phase state.MovePhase) error {
-	m.Phase, m.HasStarted = phase, m.HasStarted || phase == state.MoveStarting
+	m.Phase = phase
+	m.HasStarted = m.HasStarted || phase == state.MoveStarting
 	return s.Record(ctx, m)
 }
 
-// GoBack gives a cut-over up. The old side starts only once the new one is known to be stopped.
+// ReturnToOldNodes abandons a cut-over. It starts the applications on the old nodes only once they are known to be
+// stopped on the new nodes.
 func GoBack(ctx context.Context, s Sides, m *state.Move) error {
 	err := enter(ctx, s, m, state.MoveReturning)
 	if err == nil && m.HasStarted {

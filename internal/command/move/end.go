@@ -26,7 +26,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// finish makes the first backup and the schedules of the new side, and says what is left to the user.
+// finish completes a successful cut-over: it makes the first backup on the new nodes, installs their schedules, and
+// reports the tasks that are left for the user.
 func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) error {
 	s := c.after
 	if len(m.Applications) > 0 {
@@ -53,7 +54,8 @@ func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) erro
 	}
 	c.command.addTasks(slices.DeleteFunc(c.hazards, isInOutcome)...)
 	c.emitStep(apply.StepDone)
-	c.emit(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(lists.Map(left, func(h plan.Hazard) string { return h.Remedy }), " ")})
+	remedies := lists.Map(left, func(h plan.Hazard) string { return h.Remedy })
+	c.emit(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(remedies, " ")})
 	if !s.JSON {
 		s.Screen(s.Out).Outcome(text)
 		c.command.addTasks(left...)
@@ -65,13 +67,14 @@ func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) erro
 	return nil
 }
 
-// comparisons compare the moved services and containers with the last backup.
+// backupComparisons lists the moved services and containers that should be compared with the move's last backup.
 func (c *cutOver) comparisons(m *state.Move) []document.Comparison {
 	block := c.before.Config().Backup(m.Block)
 	if block == nil || m.Backup == "" {
 		return nil
 	}
-	needsUnlockKey := c.record.latest().Swarm != nil && c.record.latest().Swarm.Autolock // this machine may not have that of the backup
+	// This machine may not have the unlock key for the backup of an auto-locked swarm.
+	needsUnlockKey := c.record.latest().Swarm != nil && c.record.latest().Swarm.Autolock //
 	moved := document.Comparison{Repository: block.Repository, Backup: m.Backup}
 	for _, s := range lists.Filter(m.Services, func(s state.MovedService) bool { return s.Ran && !needsUnlockKey }) {
 		moved.Services = append(moved.Services, s.Name)
@@ -82,21 +85,23 @@ func (c *cutOver) comparisons(m *state.Move) []document.Comparison {
 	return []document.Comparison{moved}
 }
 
-// dropCopies removes the copies that no restore has taken.
+// removeUnusedCopies deletes the data that was copied ahead to the new nodes, but that no restore has used.
 func (c *cutOver) dropCopies(ctx context.Context, s *clusterView, m *state.Move) {
 	st, err := s.observe(ctx)
 	if err != nil {
 		return
 	}
 	for _, h := range hostsNamed(st, m.Targets()) {
-		at := ports.DataRestore{Shape: ports.Shape{Cluster: s.Config().Cluster.Name, Node: h.Name, Token: locking.HighestToken(st), Host: h}}
+		at := ports.DataRestore{Shape: ports.Shape{
+			Cluster: s.Config().Cluster.Name, Node: h.Name, Token: locking.HighestToken(st), Host: h,
+		}}
 		if err := effects.New(s.Effects()).Restores.DropAhead(ctx, at); err != nil {
 			s.Warn("Unused copies could not be removed from "+h.Name, err)
 		}
 	}
 }
 
-// outcome returns what the move has done, and the things that are left to the user.
+// describeOutcome returns the summary of a finished move, and the tasks that are left for the user.
 func (c *cutOver) outcome(m *state.Move, newSide *clusterView) (text string, left []plan.Hazard) {
 	add := func(kind document.TaskKind, instruction string, commands ...string) {
 		left = append(left, plan.Hazard{Remedy: instruction}.AsTask(kind, commands...))
@@ -109,7 +114,7 @@ func (c *cutOver) outcome(m *state.Move, newSide *clusterView) (text string, lef
 	for _, n := range m.Nodes {
 		switch from, to := c.during.Config().Node(n.Name), c.during.Config().Node(n.To); {
 		case from == nil || to == nil:
-		case movesNoFixedPort(m, newSide.latest()): // an observation shows neither networks nor random ports
+		case movesNoFixedPort(m, newSide.latest()): // an observation does not show networks or random ports
 			add(document.TaskOptional, fmt.Sprintf(
 				"If a moved service uses the host network or a random host port, point its clients to %s (%s).",
 				to.Name, to.Address))
@@ -141,9 +146,13 @@ func (c *cutOver) outcome(m *state.Move, newSide *clusterView) (text string, lef
 	return text, left
 }
 
-// movesNoFixedPort reports whether the old nodes stay, and only services that publish no fixed port have left them.
+// movesOnlyServicesWithoutPorts reports whether a move keeps the old nodes, and moves only services that publish no
+// fixed port. It returns false if that is unknown.
 func movesNoFixedPort(m *state.Move, now *state.State) bool {
-	if len(m.Applications) == 0 || len(m.Containers) > 0 || now == nil || now.Swarm == nil {
+	if len(m.Applications) == 0 || len(m.Containers) > 0 {
+		return false
+	}
+	if now == nil || now.Swarm == nil {
 		return false
 	}
 	return !slices.ContainsFunc(m.Services, func(s state.MovedService) bool {
@@ -152,14 +161,15 @@ func movesNoFixedPort(m *state.Move, now *state.State) bool {
 	})
 }
 
-// deploymentChanges returns a line for each change that the user has to repeat where the services are deployed from.
+// deploymentChanges returns an instruction for each change of the move that the user must repeat in the stack files or
+// panel from which the services are deployed.
 func deploymentChanges(m *state.Move, now *state.State) (lines []string) {
 	for _, n := range m.Nodes {
 		if h := now.Host(n.To); h != nil && h.NodeID() != "" && h.NodeID() != n.ID {
 			lines = append(lines, fmt.Sprintf("Where a panel names the node ID of %s (%s), enter that of %s: %s", n.Name, n.ID, n.To, h.NodeID()))
 		}
 	}
-	services := map[string][]string{} // by the change
+	services := map[string][]string{} // service names by the description of the change
 	for _, was := range m.Services {
 		a := state.FindApplication(now.Swarm.Applications, was.Name)
 		if a == nil {
@@ -186,7 +196,8 @@ func deploymentChanges(m *state.Move, now *state.State) (lines []string) {
 	return lines
 }
 
-// failure says why a cut-over has ended, and which side runs.
+// explainFailure converts the error of a cut-over to a message that gives the cause, and says on which nodes the
+// applications now run.
 func (c *cutOver) failure(m *state.Move, err error) error {
 	var failed *Error
 	if !errors.As(err, &failed) {
@@ -217,7 +228,8 @@ func (c *cutOver) failure(m *state.Move, err error) error {
 		"To continue: requeen apply -cut-over. To return to "+old+": requeen abandon")
 }
 
-// withCause returns an error of a move. The remedies of its causes stay, unless they are for a run of their own.
+// moveError returns the diagnostic for a failed move, with the text of cause as its detail. It keeps the remedies of
+// cause, except those that recommend requeen apply or requeen status, which apply only outside a move.
 func withCause(summary string, cause error, remedy string) diag.Diagnostic {
 	var details []string
 	causes := terminal.Explain(cause)
@@ -226,7 +238,8 @@ func withCause(summary string, cause error, remedy string) diag.Diagnostic {
 	}
 	for _, d := range causes {
 		details = append(details, words.Sentence(words.Capital(d.Summary)), d.Detail)
-		if isOfItsOwnRun := strings.Contains(d.Remedy, "requeen apply") || strings.Contains(d.Remedy, "requeen status"); d.Remedy != "" && !isOfItsOwnRun {
+		isForOrdinaryRun := strings.Contains(d.Remedy, "requeen apply") || strings.Contains(d.Remedy, "requeen status")
+		if d.Remedy != "" && !isForOrdinaryRun {
 			details = append(details, words.Sentence(words.Capital(d.Remedy)))
 		}
 	}

@@ -26,9 +26,10 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// CatchUp implements Sides.
+// CatchUp implements CutOverSteps.
 func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
-	if c.before.Now().After(c.reviewed.BegunUntil()) { // after the return of an interrupted cut-over
+	// the plan may have expired during the return of an interrupted cut-over
+	if c.before.Now().After(c.reviewed.BegunUntil()) {
 		return nil, expiredMove("The applications run on " + words.Some(c.reviewed.Move.From) + ".")
 	}
 	c.begin(plan.CatchUp)
@@ -47,8 +48,10 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, d := range b.Data { // the last backup follows the stop, and can't see such writes
-		if hasWritesElsewhere := d.HasLoneSQLite() || len(d.MissedWrites) > 0; hasWritesElsewhere && slices.Contains(m.StoredSources(), d.ID()) {
+	// The last backup is made after the containers stop, so it can't capture writes that exist only inside them.
+	for _, d := range b.Data {
+		hasWritesElsewhere := d.HasLoneSQLite() || len(d.MissedWrites) > 0
+		if hasWritesElsewhere && slices.Contains(m.StoredSources(), d.ID()) {
 			return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "A container has writes to " + d.ID() + " that would not move",
 				Detail: "The container mounts a SQLite file without its directory, " +
 					"or a path that was replaced after the container started. Nothing was stopped.",
@@ -62,11 +65,14 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 	if err != nil {
 		return nil, err
 	}
-	if slices.Contains(apply.NeedsApproval(trial), diag.ConstraintDropped) && !slices.Contains(c.approved, diag.ConstraintDropped) {
+	lacksApproval := func(code string) bool {
+		return slices.Contains(apply.NeedsApproval(trial), code) && !slices.Contains(c.approved, code)
+	}
+	if lacksApproval(diag.ConstraintDropped) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved, Summary: "Services would lose placement constraints", Detail: "The warnings above name them. Nothing was stopped.",
 			Remedy: "To move anyway, add: -approve=" + diag.ConstraintDropped}
 	}
-	if slices.Contains(apply.NeedsApproval(trial), diag.LinkMoved) && !slices.Contains(c.approved, diag.LinkMoved) {
+	if lacksApproval(diag.LinkMoved) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved,
 			Summary: "The move would replace data behind symbolic links that differ from those on the old hosts",
 			Detail:  "The warnings above name them. Nothing was stopped.",
@@ -78,7 +84,8 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 	return m, cmp.Or(c.old.ReadContainers(ctx, m), c.mayGoOn())
 }
 
-// incompleteDatabases returns the moving databases whose copies in a backup lack something, because they were running.
+// incompleteDatabases returns the moving databases whose copies in a backup are incomplete because their servers were
+// running.
 func incompleteDatabases(b *state.Backup, m *state.Move) (list []state.Database) {
 	for _, d := range b.Data {
 		for _, db := range d.Databases {
@@ -90,7 +97,8 @@ func incompleteDatabases(b *state.Backup, m *state.Move) (list []state.Database)
 	return list
 }
 
-// approvedMove returns what is to move now, unless that is refused or loses more than the plan has said.
+// replanApprovedMove plans the move again, and returns what would move now. It returns an error if the new plan has
+// unmet goals, involves other nodes, or leaves more data behind than the approved plan.
 func (c *cutOver) approvedMove(ctx context.Context) (*state.Move, error) {
 	now, err := c.command.planIn(ctx, c.before, planning.Request{CutOver: true})
 	if err == nil {
@@ -101,7 +109,8 @@ func (c *cutOver) approvedMove(ctx context.Context) (*state.Move, error) {
 	}
 	was := c.reviewed.Move
 	isNewLoss := func(id string) bool { return !slices.Contains(was.Losses, id) }
-	if now.Move.Continues != "" || !slices.Equal(now.Move.From, was.From) || !slices.Equal(now.Move.To, was.To) || slices.ContainsFunc(now.Move.Losses, isNewLoss) {
+	hasSameNodes := slices.Equal(now.Move.From, was.From) && slices.Equal(now.Move.To, was.To)
+	if now.Move.Continues != "" || !hasSameNodes || slices.ContainsFunc(now.Move.Losses, isNewLoss) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.PlanStale, Summary: "The move is not the one that was approved",
 			Detail: "It now involves different nodes, or would leave more data behind. Nothing was stopped.",
 			Remedy: "requeen apply -cut-over"}
@@ -111,7 +120,8 @@ func (c *cutOver) approvedMove(ctx context.Context) (*state.Move, error) {
 	return &m.Move, nil
 }
 
-// backUp returns the backup of a stage, also where it lacks something.
+// runBackupStage plans and runs a stage that makes a backup. It returns the backup without an error even if some data
+// is missing from it.
 func (c *cutOver) backUp(ctx context.Context, stage plan.MoveStage, m *state.Move, stop stopFunc) (*state.Backup, error) {
 	p, err := c.plan(ctx, stage, m, "")
 	if err != nil {
@@ -124,7 +134,7 @@ func (c *cutOver) backUp(ctx context.Context, stage plan.MoveStage, m *state.Mov
 	return &result.Backups[0], nil
 }
 
-// StopOld implements Sides.
+// StopOld implements CutOverSteps.
 func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 	c.begin(plan.StopOld)
 	if m.ReplacesNodes() {
@@ -135,7 +145,8 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 	b, err := c.backUp(ctx, document.StageLast, m, func(ctx context.Context, seen *state.State) error {
 		c.note("stopping the applications on " + words.Some(m.Origins()))
 		c.stoppedAt = c.before.Now()
-		return c.old.Stop(ctx, m, m.Origins(), func(name string, cause error) error { return c.refuseUnsaved(seen, m, name, cause) }, c.noteError)
+		onSaveFailure := func(name string, cause error) error { return c.refuseUnsaved(seen, m, name, cause) }
+		return c.old.Stop(ctx, m, m.Origins(), onSaveFailure, c.noteError)
 	})
 	if err != nil {
 		return "", err
@@ -150,14 +161,15 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 	if c.stoppedAt.IsZero() {
 		return "", errors.New("the last backup was made before the applications were stopped")
 	}
-	// The restart policies change only now, because the backup is to hold them as they were.
+	// The restart policies are changed only now, so that the backup contains the original ones.
 	if err := c.old.HoldContainers(ctx, m); err != nil {
 		return "", err
 	}
 	return b.ID, cmp.Or(c.checkSilent(ctx, m), c.mayGoOn())
 }
 
-// refuseUnsaved fails the cut-over for a server that could not save, unless none of its data move.
+// handleSaveFailure handles a database server that could not save its data before it was stopped. It returns an error
+// if any of the server's data is part of the move, and otherwise only prints a note.
 func (c *cutOver) refuseUnsaved(seen *state.State, m *state.Move, name string, cause error) error {
 	if name == "" {
 		return cause
@@ -180,7 +192,8 @@ func (c *cutOver) noteUnsaved(_ string, cause error) error {
 
 func (c *cutOver) noteError(err error) { c.note(err.Error()) }
 
-// checkSilent returns an error if anything of the old side runs, as after a deployment or a restart of its host.
+// checkOldNodesStopped returns an error if a workload that could write to the moving data runs on an old node, as can
+// happen after a deployment or a reboot.
 func (c *cutOver) checkSilent(ctx context.Context, m *state.Move) error {
 	for _, node := range m.Origins() {
 		running, err := c.old.Running(ctx, node)
@@ -188,9 +201,14 @@ func (c *cutOver) checkSilent(ctx context.Context, m *state.Move) error {
 			return err
 		}
 		for _, o := range running {
-			isMovedTask := slices.ContainsFunc(m.Stopped(), func(s state.MovedService) bool { return s.Name == o.ServiceName })
-			isMovedContainer := slices.ContainsFunc(m.Containers, func(k state.MovedContainer) bool { return k.Name == o.Name && k.Node == node })
-			if isNewWriter := m.Whole && o.TaskID != "" && len(o.Writable) > 0; isMovedTask || isMovedContainer || isNewWriter {
+			isMovedTask := slices.ContainsFunc(m.Stopped(), func(s state.MovedService) bool {
+				return s.Name == o.ServiceName
+			})
+			isMovedContainer := slices.ContainsFunc(m.Containers, func(k state.MovedContainer) bool {
+				return k.Name == o.Name && k.Node == node
+			})
+			isNewWriter := m.Whole && o.TaskID != "" && len(o.Writable) > 0
+			if isMovedTask || isMovedContainer || isNewWriter {
 				return fmt.Errorf("%s is running on %s, so the last backup may be missing its writes", o.Name, node)
 			}
 		}
@@ -198,10 +216,11 @@ func (c *cutOver) checkSilent(ctx context.Context, m *state.Move) error {
 	return nil
 }
 
-// Restore implements Sides. A whole swarm gets its data in its recovery, which starts each application as soon as it can.
+// Restore implements CutOverSteps. In the move of a whole swarm it restores nothing, because the recovery in StartNew
+// restores the data, and starts each application as early as possible.
 func (c *cutOver) Restore(ctx context.Context, m *state.Move) error {
 	c.begin(plan.StartNew)
-	if c.stoppedAt.IsZero() { // another run has stopped them
+	if c.stoppedAt.IsZero() { // an earlier run stopped the applications
 		if err := c.checkSilent(ctx, m); err != nil {
 			return err
 		}
@@ -215,7 +234,7 @@ func (c *cutOver) Restore(ctx context.Context, m *state.Move) error {
 	return cmp.Or(c.run(ctx, document.StageRestore, m), c.mayGoOn())
 }
 
-// StartNew implements Sides.
+// StartNew implements CutOverSteps.
 func (c *cutOver) StartNew(ctx context.Context, m *state.Move) (err error) {
 	c.begin(plan.StartNew)
 	if c.stoppedAt.IsZero() {
@@ -226,7 +245,7 @@ func (c *cutOver) StartNew(ctx context.Context, m *state.Move) (err error) {
 	side, homes := c.old, map[string]string{}
 	if m.Whole {
 		side, err = c.recoverSwarm(ctx, m)
-		if c.lacksData { // a recovery that has ended does not complain again
+		if c.lacksData { // Record this now, because a finished recovery does not report missing data again.
 			m.LacksData = true
 			err = errors.Join(err, c.Record(ctx, m))
 		}
@@ -248,8 +267,8 @@ func (c *cutOver) StartNew(ctx context.Context, m *state.Move) (err error) {
 	return err
 }
 
-// recoverSwarm makes the new swarm of the last backup, or continues that. Only empty hosts get the backup: a swarm that
-// is there may have taken writes.
+// recoverSwarm creates the new swarm from the move's last backup, or continues an interrupted attempt. It restores the
+// backup only onto empty hosts, because an existing swarm may have accepted writes.
 func (c *cutOver) recoverSwarm(ctx context.Context, m *state.Move) (shape.Side, error) {
 	side := c.command.swarmIn(c.after, c.swarmID)
 	isFinished, err := c.finishInterrupted(ctx, document.StageRestore, m)
@@ -257,7 +276,8 @@ func (c *cutOver) recoverSwarm(ctx context.Context, m *state.Move) (shape.Side, 
 		return side, err
 	}
 	backup := m.Backup
-	if c.stoppedAt.IsZero() && slices.ContainsFunc(c.before.runner.Observer.ObserveIncoming(ctx).Hosts, func(h state.Host) bool { return !h.Fresh() }) {
+	isInUse := func(h state.Host) bool { return !h.Fresh() }
+	if c.stoppedAt.IsZero() && slices.ContainsFunc(c.before.runner.Observer.ObserveIncoming(ctx).Hosts, isInUse) {
 		backup = ""
 	}
 	p, err := c.plan(ctx, document.StageRestore, m, backup)
@@ -268,7 +288,8 @@ func (c *cutOver) recoverSwarm(ctx context.Context, m *state.Move) (shape.Side, 
 	return side, err
 }
 
-// switchNodes lets the new nodes of a living swarm take the tasks. It returns their IDs by the names of the old ones.
+// redirectTasksToNewNodes changes availabilities and placement constraints so that the new nodes get the tasks in a
+// move within a swarm. It returns the IDs of the new nodes, keyed by the names of the old nodes.
 func (c *cutOver) switchNodes(ctx context.Context, m *state.Move) (homes map[string]string, err error) {
 	if err := c.closeInterrupted(ctx, false); err != nil {
 		return nil, err
@@ -280,23 +301,28 @@ func (c *cutOver) switchNodes(ctx context.Context, m *state.Move) (homes map[str
 	targets := c.targetEntries(st, m)
 	homes = map[string]string{}
 	for _, n := range m.Nodes {
-		if homes[n.Name] = targets[n.To].ID; homes[n.Name] == "" {
+		homes[n.Name] = targets[n.To].ID
+		if homes[n.Name] == "" {
 			return nil, fmt.Errorf("%s is not in the swarm, or can't be reached", n.To)
 		}
 		if m.ReplacesNodes() {
-			err = errors.Join(err, c.old.SetAvailability(ctx, homes[n.Name], cmp.Or(c.during.Config().Node(n.To).Availability, n.Availability)),
+			availability := cmp.Or(c.during.Config().Node(n.To).Availability, n.Availability)
+			err = errors.Join(err, c.old.SetAvailability(ctx, homes[n.Name], availability),
 				c.old.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	return homes, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string { return placement.AfterMove(m, st, s.Constraints, targets) })
+	return homes, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string {
+		return placement.AfterMove(m, st, s.Constraints, targets)
+	})
 }
 
-// targetEntries returns the new nodes that are in the living swarm, by their names.
+// joinedNewNodes returns the swarm's entries for the new nodes that have joined it, keyed by node name.
 func (c *cutOver) targetEntries(st *state.State, m *state.Move) map[string]state.SwarmNode {
-	joined, entries := cluster.Join(c.during.Config(), st), map[string]state.SwarmNode{}
+	joined := cluster.Join(c.during.Config(), st)
+	entries := map[string]state.SwarmNode{}
 	for _, name := range m.Targets() {
 		if n := joined.Membership.Node(name); n != nil && n.Entry != nil {
 			entries[name] = *n.Entry
@@ -305,7 +331,7 @@ func (c *cutOver) targetEntries(st *state.State, m *state.Move) map[string]state
 	return entries
 }
 
-// RetireOld implements Sides.
+// RetireOld implements CutOverSteps.
 func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
 	if !c.stoppedAt.IsZero() {
 		c.downtime = c.before.Now().Sub(c.stoppedAt)
@@ -313,7 +339,7 @@ func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
 	if err := c.closeInterrupted(ctx, m.Whole); err != nil {
 		return err
 	}
-	if m.Whole { // its old swarm keeps its data and their holders, for a return
+	if m.Whole { // the old swarm keeps its data and volume holders, so that a return stays possible
 		c.releaseHolders(ctx, c.after, m.Targets())
 	} else {
 		c.releaseHolders(ctx, c.during, slices.Concat(m.Origins(), m.Targets()))
@@ -343,7 +369,7 @@ func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
 	return c.command.swarmIn(c.after, c.swarmID).Record(ctx, &arrival)
 }
 
-// unschedule removes the cluster's schedules from those of some nodes that can be reached.
+// removeSchedules removes the cluster's schedules from the named nodes. It skips nodes that can't be reached.
 func (c *cutOver) unschedule(ctx context.Context, s *clusterView, nodes []string) error {
 	st, err := s.observe(ctx)
 	if err != nil {
@@ -353,7 +379,10 @@ func (c *cutOver) unschedule(ctx context.Context, s *clusterView, nodes []string
 	for _, h := range hostsNamed(st, nodes) {
 		for _, have := range h.Schedules {
 			if have.Cluster == s.Config().Cluster.Name {
-				err = errors.Join(err, world.Schedules.TakeSchedule(ctx, ports.ScheduleAt{Cluster: have.Cluster, Backup: have.Backup, Node: h.Name, Token: locking.HighestToken(st), Host: h}))
+				at := ports.ScheduleAt{
+					Cluster: have.Cluster, Backup: have.Backup, Node: h.Name, Token: locking.HighestToken(st), Host: h,
+				}
+				err = errors.Join(err, world.Schedules.TakeSchedule(ctx, at))
 			}
 		}
 	}

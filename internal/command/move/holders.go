@@ -9,9 +9,10 @@ import (
 	"github.com/requeen/requeen/internal/world/effects"
 )
 
-// releaseHolders removes the holders from some nodes once one side has the applications for good. The stages of a move
-// leave them, because a return needs the volumes of the old side. The side's other nodes lose only the holders of
-// restores, since a stage also loads images onto nodes that do not move.
+// releaseVolumeHolders removes the containers that protect volumes from pruning (holders) from the named nodes, once it
+// is final where the applications run. The stages of a move keep the holders, because a return needs the volumes on the
+// old nodes. On the view's other nodes it removes only the holders of restores, since a stage also loads images onto
+// nodes that do not move.
 func (c *cutOver) releaseHolders(ctx context.Context, side *clusterView, nodes []string) {
 	st, err := side.observe(ctx)
 	if err != nil {
@@ -20,7 +21,9 @@ func (c *cutOver) releaseHolders(ctx context.Context, side *clusterView, nodes [
 	}
 	var swarm state.Swarm
 	if st.Swarm != nil {
-		swarm.Services, swarm.Applications, swarm.Restores = st.Swarm.Services, st.Swarm.Applications, st.Swarm.Restores
+		swarm.Services = st.Swarm.Services
+		swarm.Applications = st.Swarm.Applications
+		swarm.Restores = st.Swarm.Restores
 	}
 	scaler := effects.New(side.Effects()).Scaling
 	for _, h := range st.Hosts {

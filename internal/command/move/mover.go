@@ -1,13 +1,14 @@
-// Package move takes applications from an old side to a new one. The two sides never run together, and whoever
-// continues or gives up an interrupted cut-over ends with one of them running.
+// Package move moves applications from old nodes to new ones. They never run on both at the same time, and continuing
+// or abandoning an interrupted cut-over leaves them running on one or the other.
 //
-//  1. Each apply copies the newest backup ahead to the new nodes (ahead.go).
-//  2. cutover.go is the order of a cut-over and of its return. It knows the sides only as an interface.
-//  3. forward.go catches up, stops the old side, makes the last backup, restores it and starts the new side.
-//     aside.go then renames the old copies that the plan names.
-//  4. back.go returns after a failure, or for abandon. end.go makes the first backup, and says what is left to do.
+//  1. Each apply copies the newest backup to the new nodes ahead of the cut-over (copy_ahead.go).
+//  2. cutover.go defines the order of a cut-over and of its return, in terms of the interface CutOverSteps.
+//  3. forward.go catches up, stops the applications, makes the last backup, restores it and starts the applications on
+//     the new nodes. set_aside.go then renames the old copies of the data that the plan lists.
+//  4. back.go returns to the old nodes after a failure, or for abandon. finish.go makes the first backup on the new
+//     nodes, and lists the user's remaining tasks.
 //
-// Each part is an ordinary plan (stage.go, plan/internal/shape/move_stages.go).
+// Each stage is an ordinary plan (stage.go, plan/internal/shape/move_stages.go).
 package move
 
 import (
@@ -31,12 +32,13 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// mover does one command's work on a move, and collects its result.
+// mover runs one command's part of a move, and collects the results in its progress.
 type mover struct {
-	*workspace.Workspace // the command's own
+	*workspace.Workspace // the command's own workspace
 	runner               *workflow.Runner
 
-	mu       sync.Mutex // guards the tasks in progress, which several nodes may add at once
+	mu sync.Mutex // guards the list of tasks in progress, to which several nodes may add at once
+	//
 	progress execution.Progress
 }
 
@@ -53,8 +55,8 @@ func RunCutOver(
 	return s.progress, err
 }
 
-// CopyAhead copies the newest backup to the target nodes, after the steps of a plan that announces that. It returns the
-// command's progress.
+// CopyAhead copies the newest backup to the new nodes of a move. It is called after the steps of the plan p, which
+// announced the copy, and returns the command's updated progress.
 func CopyAhead(
 	ctx context.Context, runner *workflow.Runner, progress execution.Progress, p *plan.Plan,
 ) (execution.Progress, error) {
@@ -63,22 +65,22 @@ func CopyAhead(
 	return s.progress, err
 }
 
-// Abandon gives up the cut-over, and reports whether there was one. Without isForced it only gives up a cut-over that has
-// not ended, and whose new nodes answer.
+// Abandon returns the applications of a cut-over to the old nodes, and reports whether there was a cut-over. Without
+// isForced, it abandons only an unfinished cut-over whose new nodes answer.
 func Abandon(ctx context.Context, runner *workflow.Runner, isForced bool) (bool, execution.Progress, error) {
 	s := newMover(runner, execution.Progress{})
 	isMove, err := s.abandon(ctx, isForced)
 	return isMove, s.progress, err
 }
 
-// addTasks adds the tasks among some hazards to the command's last lines.
+// addTasks adds the hazards that require action from the user to the command's final summary.
 func (s *mover) addTasks(hazards ...plan.Hazard) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.progress = s.progress.WithTasks(execution.TasksIn(s.Workspace, hazards...)...)
 }
 
-// swarmIn returns the effects on a move's swarm, as a view reaches it.
+// swarmEffects returns the effects that act on the given swarm through the nodes of a view.
 func (s *mover) swarmIn(v *clusterView, swarmID string) shape.Side {
 	options := v.Effects()
 	options.OnHostname = func(kept engine.KeptHostname) { s.addTasks(execution.HostnameTask(kept)) }
@@ -89,11 +91,11 @@ func (s *mover) swarmIn(v *clusterView, swarmID string) shape.Side {
 type clusterView struct {
 	*workspace.Workspace
 	runner *workflow.Runner
-	// progress is that of this workspace alone.
+	// progress contains only the observations and runs of this view.
 	progress execution.Progress
 }
 
-// openView opens a workspace for a configuration. It borrows the command's connections.
+// openView opens a workspace for a configuration. The workspace shares the command's connections.
 func (s *mover) openView(cfg *schema.Config) *clusterView {
 	ws := s.WithConfig(cfg)
 	return &clusterView{Workspace: ws, runner: workflow.NewRunner(ws)}
@@ -104,8 +106,8 @@ func (s *mover) openRecordView() *clusterView {
 	return s.openView(observation.MoveRecordConfig(s.Declared()))
 }
 
-// in runs a sequence of stages in a view, with the command's approvals. It adds the resulting runs to the command's
-// progress, so that the command's check covers them.
+// runInView calls stages with a view's progress and the command's approvals. It adds the resulting runs to the
+// command's progress, so that the command's final check covers them.
 func (s *mover) in(v *clusterView, stages func(execution.Progress) (execution.Progress, error)) (err error) {
 	earlierRuns := len(v.progress.Runs)
 	v.progress.Approvals = s.progress.Approvals
@@ -117,7 +119,7 @@ func (s *mover) in(v *clusterView, stages func(execution.Progress) (execution.Pr
 	return err
 }
 
-// planIn makes a plan in a view, without notices.
+// planInView makes a plan in a view without printing notices.
 func (s *mover) planIn(ctx context.Context, v *clusterView, request planning.Request) (p *plan.Plan, err error) {
 	request.IsQuiet = true
 	err = s.in(v, func(progress execution.Progress) (_ execution.Progress, err error) {
@@ -127,7 +129,8 @@ func (s *mover) planIn(ctx context.Context, v *clusterView, request planning.Req
 	return p, err
 }
 
-// recordHomesIn observes the hosts' data in a view, records their homes, and returns the observed cluster.
+// recordDataHomes observes the hosts' data in a view, records which node holds each service's current data, and returns
+// the observed cluster.
 func (s *mover) recordHomesIn(ctx context.Context, v *clusterView) (*cluster.Cluster, error) {
 	st, err := v.observeWith(ctx, observe.Options{Storage: true})
 	if err != nil {
@@ -152,7 +155,7 @@ func (v *clusterView) latest() *state.State { return v.progress.Known.Latest }
 // moveRecord returns the move's record in the view's newest observation, or nil.
 func (v *clusterView) moveRecord() *state.Move { return v.progress.Known.MoveRecord() }
 
-// hostsNamed returns the observed hosts that have one of some names.
+// hostsNamed returns the observed hosts whose names are in names.
 func hostsNamed(st *state.State, names []string) []state.Host {
 	return lists.Filter(st.Hosts, func(h state.Host) bool { return slices.Contains(names, h.Name) })
 }

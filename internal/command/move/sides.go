@@ -17,31 +17,32 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// cutOver is the two sides of a move, for one command.
+// cutOverRun implements CutOverSteps on real clusters, and holds the state of one command's cut-over.
 type cutOver struct {
 	*stages
-	record   *clusterView // sees the swarm that keeps the record
-	old      shape.Side   // that swarm
-	swarmID  string       // of both sides
-	reviewed *plan.Plan
-	digest   string   // of that plan
-	approved []string // codes
-	sink     apply.Sink
+	record   *clusterView // observes the swarm that stores the move's record, which is the old swarm
+	old      shape.Side   // acts on the old swarm
+	swarmID  string       // the same before and after the move
+	reviewed *plan.Plan   // the plan that the user approved
+	digest   string       // the digest of the approved plan
+	approved []string     // the RQ codes that the user approved
+	sink     apply.Sink   // receives the JSON events; nil for text output
 
-	areOff []string // the new nodes that don't answer, and of which the user has said that they are off
+	areOff []string // the new nodes that don't answer, and that the user has confirmed to be switched off
 
-	current        plan.Kind // the step that is at work
+	current        plan.Kind // the step that is running
 	hasStepFailed  bool
 	wasInterrupted bool
-	stoppedAt      time.Time // zero unless this command has stopped the applications
+	stoppedAt      time.Time // when this command stopped the applications; zero if it did not
 	downtime       time.Duration
-	hadStarted     bool  // the new side was stopped again
-	trouble        error // of a return that has ended all the same
+	hadStarted     bool  // the applications had been started on the new nodes before the return
+	trouble        error // the errors that did not prevent the return to the old nodes from finishing
 }
 
 var _ Sides = (*cutOver)(nil)
 
-// inMove calls work under the move's lock, with the record as it is then.
+// withMoveLock acquires the move's lock, reads the move's record again, and calls work with that record, which may be
+// nil.
 func (s *mover) inMove(ctx context.Context, p *plan.Plan, work func(context.Context, *cutOver, *state.Move) error) error {
 	record := s.openRecordView()
 	st, err := record.observe(ctx)
@@ -56,7 +57,7 @@ func (s *mover) inMove(ctx context.Context, p *plan.Plan, work func(context.Cont
 	if err != nil {
 		return withCause("requeen can't get the lock for the move", err, "wait until the other run has ended")
 	}
-	defer func() { _ = lock.Release(context.WithoutCancel(ctx)) }() // it becomes stale by itself
+	defer func() { _ = lock.Release(context.WithoutCancel(ctx)) }() // an unreleased lock expires by itself
 	ctx, cancel := locking.WhileHeld(ctx, lock)
 	defer cancel()
 	if _, err := record.observe(ctx); err != nil || record.latest().Swarm == nil {
@@ -64,7 +65,8 @@ func (s *mover) inMove(ctx context.Context, p *plan.Plan, work func(context.Cont
 	}
 	interrupted, stop := interrupt.Catch(&plan.Plan{Move: &plan.Move{}})
 	defer stop()
-	if c.stages = s.stages(interrupted); s.JSON {
+	c.stages = s.stages(interrupted)
+	if s.JSON {
 		c.sink = execution.NewSink(s.Workspace, p)
 	}
 	return work(ctx, c, record.moveRecord())
@@ -95,10 +97,10 @@ func (s *mover) runCutOver(ctx context.Context, job execution.Job) error {
 	})
 }
 
-// Record implements Sides.
+// Record implements CutOverSteps.
 func (c *cutOver) Record(ctx context.Context, m *state.Move) error { return c.old.Record(ctx, m) }
 
-// mayGoOn returns an error once somebody has interrupted the command.
+// checkNotInterrupted returns apply.ErrInterrupted if the command has been interrupted, and otherwise nil.
 func (c *cutOver) mayGoOn() error {
 	select {
 	case <-c.interrupt:
@@ -108,7 +110,8 @@ func (c *cutOver) mayGoOn() error {
 	}
 }
 
-// begin shows that a step of the cut-over begins, and so that the one before has ended.
+// beginStep reports that the previous step of the cut-over is done, unless it failed, and that the step of the given
+// kind has started.
 func (c *cutOver) begin(kind plan.Kind) {
 	if c.current == kind {
 		return
@@ -120,7 +123,7 @@ func (c *cutOver) begin(kind plan.Kind) {
 	c.emitStep(apply.StepStarted)
 	if at := slices.IndexFunc(c.reviewed.Steps, func(s plan.Step) bool { return s.Kind == kind }); at >= 0 {
 		title := kind.Word()
-		if kind == plan.RetireOld { // the node stays if only some of its applications move
+		if kind == plan.RetireOld { // the node stays in the swarm if only some of its applications move
 			title = "finish the move from"
 		}
 		c.before.Sayf("\nStep %d of %d: %s %s\n", at+1, len(c.reviewed.Steps), title, c.reviewed.Steps[at].Node)
@@ -135,9 +138,10 @@ func (c *cutOver) emitStep(event apply.EventType) {
 	}
 }
 
-// emit writes an event of the cut-over itself for programs. Those of its stages stand in between.
+// emit writes a JSON event of the cut-over itself, if the output is JSON. The events of its stages appear in between.
 func (c *cutOver) emit(e apply.Event) {
-	if e.At = c.before.Now().UTC(); c.sink != nil {
+	e.At = c.before.Now().UTC()
+	if c.sink != nil {
 		c.sink.Event(e)
 	}
 }

@@ -14,13 +14,13 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// stages runs the plans that a move is made of, each on the view of the configuration that it needs.
+// stageRunner plans and runs the stages of a move, each in the view of the configuration that it needs.
 type stages struct {
-	before, during, after *clusterView
-	command               *mover // collects the results
+	before, during, after *clusterView // the nodes before, during and after the move
+	command               *mover       // collects the results of all stages
 	interrupt             <-chan struct{}
-	lacksData             bool          // a stage has ended without some of its data
-	hazards               []plan.Hazard // of the stages that have run; their tasks count once the move is done
+	lacksData             bool          // a stage has finished without some of its data
+	hazards               []plan.Hazard // collected from the stages that have run; reported once the move is done
 }
 
 func (s *mover) stages(interrupt <-chan struct{}) *stages {
@@ -28,7 +28,8 @@ func (s *mover) stages(interrupt <-chan struct{}) *stages {
 	return &stages{command: s, before: s.openView(cfg), during: s.openView(cfg.DuringMove()), after: s.openView(cfg.AfterMove()), interrupt: interrupt}
 }
 
-// sideOf returns the view in which a stage is planned and run. Backups don't see the new nodes, whose copies are no sources.
+// viewForStage returns the view in which a stage is planned and run. Backup stages don't see the new nodes, so that the
+// copies on those nodes are not backed up as sources.
 func (g *stages) sideOf(stage plan.MoveStage, isWhole bool) *clusterView {
 	switch {
 	case stage == document.StageBackup, stage == document.StageLast, isWhole && stage == document.StageReturn:
@@ -39,7 +40,8 @@ func (g *stages) sideOf(stage plan.MoveStage, isWhole bool) *clusterView {
 	return g.during
 }
 
-// plan makes the plan of a stage. restore is the ID of the backup from which a whole swarm is made, else "".
+// planStage returns the plan of a stage, and an error if the plan has unmet goals. restore is the ID of the backup from
+// which a whole swarm is created, or "".
 func (g *stages) plan(ctx context.Context, stage plan.MoveStage, m *state.Move, restore string) (*plan.Plan, error) {
 	request := planning.Request{Restore: restore, Move: plan.MoveRequest{Stage: stage, Record: m}}
 	p, err := g.command.planIn(ctx, g.sideOf(stage, m.Whole), request)
@@ -49,7 +51,7 @@ func (g *stages) plan(ctx context.Context, stage plan.MoveStage, m *state.Move, 
 	return p, unreached(p)
 }
 
-// unreached returns the unmet goals of a plan as an error.
+// unmetGoalsError returns the unmet goals of a plan as an error, or nil if there are none.
 func unreached(p *plan.Plan) error {
 	var causes diag.Diagnostics
 	for _, u := range p.Unmet {
@@ -61,7 +63,8 @@ func unreached(p *plan.Plan) error {
 // stopFunc stops the applications during the last backup. seen is the newest observation of that run.
 type stopFunc func(ctx context.Context, seen *state.State) error
 
-// start runs the plan of a stage, which the approval of the move covers. stop is for the last backup.
+// executeStage runs the plan of a stage, which the approval of the move already covers. stop is nil except for the
+// stage that makes the last backup.
 func (g *stages) start(ctx context.Context, p *plan.Plan, isWhole bool, stop stopFunc) (result apply.Result, err error) {
 	encoded, err := planning.Encode(p)
 	if err != nil || len(p.Steps) == 0 {
@@ -87,7 +90,6 @@ func (g *stages) startEncoded(
 	return result, err
 }
 
-// run plans a stage and runs it.
 func (g *stages) run(ctx context.Context, stage plan.MoveStage, m *state.Move) error {
 	p, err := g.plan(ctx, stage, m, "")
 	if err == nil {
@@ -96,7 +98,8 @@ func (g *stages) run(ctx context.Context, stage plan.MoveStage, m *state.Move) e
 	return err
 }
 
-// finishInterrupted continues the interrupted run of a stage, and reports whether there was one that could be.
+// resumeInterruptedStage resumes an interrupted run of a stage, and reports whether there was one that was not stale.
+// If there was none, it closes the journals of all stages.
 func (g *stages) finishInterrupted(ctx context.Context, stage plan.MoveStage, m *state.Move) (isFinished bool, err error) {
 	runs, err := g.before.InterruptedRuns()
 	for _, run := range runs {
@@ -111,7 +114,7 @@ func (g *stages) finishInterrupted(ctx context.Context, stage plan.MoveStage, m 
 	return false, errors.Join(err, g.closeInterrupted(ctx, m.Whole))
 }
 
-// closeInterrupted closes the journals of all stages.
+// closeInterruptedStages closes the journals of all interrupted stages of the move.
 func (g *stages) closeInterrupted(ctx context.Context, isWhole bool) error {
 	runs, err := g.before.InterruptedRuns()
 	for _, run := range runs {

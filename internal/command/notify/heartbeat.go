@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Heartbeat returns the request of a dead man's switch.
+// HeartbeatDelivery returns a Delivery that requests the URL of a monitoring service, which raises an alarm when the
+// requests stop.
 func Heartbeat(url string) Delivery {
 	return func(ctx context.Context) error {
 		if err := CheckHeartbeat(url); err != nil {
@@ -26,8 +27,8 @@ func Heartbeat(url string) Delivery {
 	}
 }
 
-// heartbeatRefusal returns an error if an answer with a good status says that the request did not count.
-// Healthchecks says so in words, and Uptime Kuma in JSON.
+// checkHeartbeatResponse returns an error if the body of a successful response says that the heartbeat was not counted.
+// Healthchecks says so in plain text, and Uptime Kuma in JSON.
 func heartbeatRefusal(answer []byte) error {
 	switch strings.ToLower(strings.TrimSpace(string(answer))) {
 	case "ok (not found)":

@@ -19,10 +19,10 @@ import (
 	smtpurl "github.com/nicholas-fedor/shoutrrr/pkg/services/email/smtp"
 )
 
-// mailer sends plain text, whatever usehtml says.
+// mailer sends notifications by SMTP. It always sends plain text, and ignores the URL's usehtml option.
 type mailer struct{ smtpurl.Config }
 
-// newMail reads a URL of the scheme smtp.
+// newMailSender returns the sender for an smtp:// URL.
 func newMail(u *url.URL) (sender, error) {
 	m := &mailer{smtpurl.Config{Port: smtpurl.DefaultSMTPPort, Auth: smtpurl.AuthUnknown, Encryption: smtpurl.EncAuto, UseStartTLS: true, ClientHost: "localhost"}}
 	if err := m.SetURL(u); err != nil {
@@ -52,19 +52,24 @@ func (m *mailer) send(ctx context.Context, title, body string) error {
 		}
 	}
 	var errs []error
-	for _, to := range m.ToAddresses { // one that is refused does not keep the mail from the others
+	for _, to := range m.ToAddresses { // one refused recipient must not block the others
 		if err := m.sendTo(client, to, title, body); err != nil {
 			errs = append(errs, err, client.Reset())
 		}
 	}
-	_ = client.Quit() // the server has accepted the mail before
+	_ = client.Quit() // the server has already accepted the mail
 	return errors.Join(errs...)
 }
 
-// greet begins a session, with TLS where the URL asks for it or the server offers it.
+// startSession starts an SMTP session. It uses TLS if the URL requires it or the server offers it.
 func (m *mailer) greet(conn net.Conn) (*smtp.Client, error) {
-	config := &tls.Config{ServerName: m.Host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: m.SkipTLSVerify} //nolint:gosec // only with skiptlsverify in the URL
-	isImplicit := m.Encryption == smtpurl.EncImplicitTLS || m.Encryption == smtpurl.EncAuto && m.Port == smtpurl.ImplicitTLSPort
+	config := &tls.Config{
+		ServerName:         m.Host,
+		MinVersion:         tls.VersionTLS12,
+		InsecureSkipVerify: m.SkipTLSVerify, //nolint:gosec // only with skiptlsverify in the URL
+	}
+	isImplicitByPort := m.Encryption == smtpurl.EncAuto && m.Port == smtpurl.ImplicitTLSPort
+	isImplicit := m.Encryption == smtpurl.EncImplicitTLS || isImplicitByPort
 	if isImplicit {
 		conn = tls.Client(conn, config)
 	}
@@ -84,10 +89,10 @@ func (m *mailer) greet(conn net.Conn) (*smtp.Client, error) {
 	return client, nil
 }
 
-// auth returns how to log in, nil for not at all.
+// chooseAuth returns the SMTP authentication mechanism to use, or nil if no login is needed.
 func (m *mailer) auth(client *smtp.Client) smtp.Auth {
 	_, offered := client.Extension("AUTH")
-	hasOnlyLogin := strings.Contains(offered, "LOGIN") && !strings.Contains(offered, "PLAIN") // as Microsoft's servers
+	hasOnlyLogin := strings.Contains(offered, "LOGIN") && !strings.Contains(offered, "PLAIN") // as on Microsoft's servers
 	switch {
 	case m.Auth == smtpurl.AuthNone, m.Auth == smtpurl.AuthUnknown && m.Username == "":
 		return nil
@@ -114,7 +119,8 @@ func (m *mailer) sendTo(client *smtp.Client, to, title, body string) error {
 	}
 	from := mail.Address{Name: m.FromName, Address: m.FromAddress}
 	domain := m.FromAddress[strings.LastIndex(m.FromAddress, "@")+1:]
-	_, err = fmt.Fprintf(data, "From: %s\nTo: %s\nSubject: %s\nDate: %s\nMessage-ID: <%s@%s>\nMIME-Version: 1.0\nContent-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: 8bit\n\n%s\n",
+	_, err = fmt.Fprintf(data, "From: %s\nTo: %s\nSubject: %s\nDate: %s\nMessage-ID: <%s@%s>\n"+
+		"MIME-Version: 1.0\nContent-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: 8bit\n\n%s\n",
 		from.String(), to, mime.QEncoding.Encode("utf-8", title), time.Now().Format(time.RFC1123Z), rand.Text(), domain, body)
 	return errors.Join(err, data.Close())
 }

@@ -7,35 +7,38 @@ import (
 	"unicode"
 )
 
-// Message is a title and a few lines of plain text. They may contain any name from a swarm.
+// Message is a notification: a title and a few lines of plain text. The text may contain arbitrary names from a swarm,
+// so it is untrusted.
 type Message struct {
 	Title string
 	Lines []string
 }
 
 var (
-	// titled are the services that show a title. The others get it as the first line.
+	// servicesWithTitle are the services that display a title. The others get the title as the first line.
 	titled = []string{"bark", "discord", "gotify", "join", "lark", "ntfy", "pushbullet", "pushover", "slack", "smtp", "teams", "telegram"}
-	// literal are the services that show text as it is, once markupOptions are removed. Any
-	// other may read it as markup, and so may whatever is behind a webhook.
+	// plainTextServices are the services that display text unchanged once their markupOptions are removed. Any other
+	// service, including the receiver of a webhook, may interpret text as markup.
 	literal = []string{"gotify", "ntfy", "pushover", "smtp", "telegram", "twilio"}
 )
 
-// longestBody is how many bytes Telegram and ntfy take, with room for the title.
+// maxBodyBytes is the size of a message body that Telegram and ntfy accept, with space left for the title.
 const longestBody = 3500
 
-// parts splits a long message between its lines.
+// splitByLength splits a long message at line boundaries into messages of acceptable size, each with the same title.
 func (m Message) parts() []Message {
 	size := 0
 	for i, line := range m.Lines {
-		if size += len(line) + 1; size > longestBody && i > 0 {
+		size += len(line) + 1
+		if size > longestBody && i > 0 {
 			return append([]Message{{m.Title, m.Lines[:i]}}, Message{m.Title, m.Lines[i:]}.parts()...)
 		}
 	}
 	return []Message{m}
 }
 
-// format returns the message as a service is to get it. The title is empty where it takes none.
+// format returns the title and body to send to the service with the given URL scheme. The title is empty if the service
+// does not support one.
 func (m Message) format(scheme string) (title, body string) {
 	var lines []string
 	for _, line := range append([]string{m.Title}, m.Lines...) {
@@ -47,28 +50,34 @@ func (m Message) format(scheme string) (title, body string) {
 	}
 	if slices.Contains(titled, scheme) {
 		title, lines = lines[0], lines[1:]
-	} else if scheme == "generic" { // only its JSON has the title, and not every receiver shows that field
+		// The title also stays in the body, since only the JSON form has a title, and not every receiver shows it.
+	} else if scheme == "generic" {
 		title = lines[0]
 	}
 	return title, strings.Join(lines, "\n")
 }
 
-// oneLine replaces line breaks and invisible characters by blanks.
+// oneLine replaces each run of spaces, line breaks and invisible characters by a single space.
 func oneLine(text string) string {
-	return strings.Join(strings.FieldsFunc(strings.ToValidUTF8(text, "?"), func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
+	isSeparator := func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
+	return strings.Join(strings.FieldsFunc(strings.ToValidUTF8(text, "?"), isSeparator), " ")
 }
 
-// mention matches an @ that calls somebody. The one in volume.db@w1 does not.
+// mentionPattern matches an @ that would mention a user or group in a chat. It does not match the @ in a name such as
+// volume.db@w1.
 var mention = regexp.MustCompile(`(?i)\B@|@(everyone|here|channel|room|all\b)`)
 
 func withoutMentions(text string) string { return mention.ReplaceAllString(text, "(at)$1") }
 
 var (
-	// lookalikes stand in for the marks of HTML, Markdown and their dialects. No escape works in all of them.
+	// markupLookalikes replaces the special characters of HTML, Markdown and their dialects by similar-looking ones,
+	// because no form of escaping works in all dialects.
 	lookalikes = strings.NewReplacer("<", "‹", ">", "›", "[", "(", "]", ")", "*", "∗", "`", "'", "~", "∼", "|", "¦", "#", "♯", `\`, "∖")
-	// underscores matches those that may be marks. A single one within a word, as in shop_db, is none.
+	// markupUnderscores matches the underscores that may be read as markup. A single underscore within a word, as in
+	// shop_db, is not markup.
 	underscores = regexp.MustCompile(`__+|\b_|_\b`)
-	// replacedList matches a list of HCL strings after its brackets were replaced. With a full stop behind it, it is no link.
+	// replacedHCLList matches an HCL list of strings whose brackets have been replaced. The brackets can be restored
+	// safely, because a list before a full stop or the end of the line is not a Markdown link.
 	replacedList = regexp.MustCompile(`=\s\(("[\w./:-]+"(?:,\s"[\w./:-]+")*)\)(\.|$)`)
 )
 

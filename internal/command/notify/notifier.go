@@ -23,10 +23,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// notifyTime is how long the messages and heartbeats of one command may take together.
+// deliveryTimeout limits the total time for the messages and heartbeats of one command.
 var notifyTime = Deadline
 
-// remember keeps the last event of each backup block, so that a command sends one message for it, at its end.
+// queueEvent keeps e as the latest event of its backup block, so that the command sends only one message per block when
+// it ends.
 func (s *Notifier) remember(e hookEvent) {
 	if s.events == nil {
 		s.events = map[string]hookEvent{}
@@ -34,14 +35,15 @@ func (s *Notifier) remember(e hookEvent) {
 	s.events[e.Backup] = e
 }
 
-// ReportRun notifies of how backup run ended. Its error decides, whatever the plans on the way reported.
+// ReportRun sends the notifications for the end of a backup run. err decides whether the run counts as failed,
+// regardless of the events of its individual plans.
 func (s *Notifier) ReportRun(backup string, began time.Time, err error, outcome assessment.Outcome) {
 	if s.Config() == nil || s.Config().Backup(backup) == nil {
 		return
 	}
 	last := s.events[backup]
 	switch {
-	case err == nil && last.Event != eventSucceeded: // there is a fresh one
+	case err == nil && last.Event != eventSucceeded: // the run made no backup, because a recent one exists
 		s.remember(s.hookEvent(eventSucceeded, backup, began))
 	case err != nil && last.Event != eventFailed && !s.isOwnInterrupt(err):
 		s.remember(s.failureEvent(backup, began, err))
@@ -49,8 +51,8 @@ func (s *Notifier) ReportRun(backup string, began time.Time, err error, outcome 
 	s.Flush(outcome)
 }
 
-// Flush sends the messages and heartbeats for the events so far, with the verdict on outcome.
-// What goes wrong is a warning.
+// Flush sends the messages and heartbeats for the queued events, together with the findings in outcome. A failed
+// delivery is only a warning.
 func (s *Notifier) Flush(outcome assessment.Outcome) {
 	var list []notice
 	for name, e := range s.events {
@@ -62,14 +64,15 @@ func (s *Notifier) Flush(outcome assessment.Outcome) {
 	s.send(list)
 }
 
-// notice is the end of a block's run, with the notify block that is to hear of it.
+// runNotification is the result of one backup block's run, with the notify block that receives it.
 type notice struct {
 	to           *schema.Notify
 	night        verdict.Night
 	hasSucceeded bool
 }
 
-// send delivers what is new since the last runs, and notes that for the next ones.
+// sendNotifications sends a message for each result that differs from the earlier runs, or for every result if the
+// notify block asks for that. It also sends the heartbeats, and updates the history for the next run.
 func (s *Notifier) send(list []notice) {
 	var all []delivery
 	news := lists.Map(list, func(n notice) verdict.News { return n.night.News(s.readHistory(n.night)) })
@@ -101,7 +104,7 @@ func (s *Notifier) send(list []notice) {
 // delivery is a message to one URL, or a heartbeat.
 type delivery struct {
 	backup string
-	name   string // without a secret: "URL 1 (ntfy)"
+	name   string // a display name without secrets, such as "URL 1 (ntfy)"
 	send   Delivery
 	err    error
 }
@@ -110,6 +113,7 @@ const heartbeatName = "the heartbeat"
 
 var errNoValue = errors.New("it has no value on this machine")
 
+// urlDisplayName returns a name for the URL at index i of a notify block that reveals only its service.
 func urlName(i int, url schema.Secret) string {
 	if scheme := Scheme(url.Reveal()); scheme != "" {
 		return fmt.Sprintf("URL %d (%s)", i+1, scheme)
@@ -117,7 +121,7 @@ func urlName(i int, url schema.Secret) string {
 	return fmt.Sprintf("URL %d", i+1)
 }
 
-// ifKnown returns a delivery that fails where its URL has no value.
+// requireURLValue returns send, or a Delivery that always fails if the URL has no value on this machine.
 func ifKnown(url schema.Secret, send Delivery) Delivery {
 	if !url.Known() {
 		return func(context.Context) error { return errNoValue }
@@ -125,6 +129,7 @@ func ifKnown(url schema.Secret, send Delivery) Delivery {
 	return send
 }
 
+// messageDeliveries returns a delivery of m for each URL of a notify block.
 func messages(backup string, n *schema.Notify, m Message) (list []delivery) {
 	for i, url := range n.URLs {
 		list = append(list, delivery{backup: backup, name: urlName(i, url), send: ifKnown(url, To(url.Reveal(), m))})
@@ -132,7 +137,8 @@ func messages(backup string, n *schema.Notify, m Message) (list []delivery) {
 	return list
 }
 
-// withoutValue returns the deliveries that would fail for want of a value. A run warns of them before a message is due.
+// deliveriesWithoutValue returns the deliveries whose URL has no value on this machine. They always fail, which lets a
+// run warn about them before a real message is due.
 func withoutValue(backup string, n *schema.Notify) (list []delivery) {
 	for i, d := range messages(backup, n, Message{}) {
 		if !n.URLs[i].Known() {
@@ -142,11 +148,12 @@ func withoutValue(backup string, n *schema.Notify) (list []delivery) {
 	return list
 }
 
+// blockHeartbeat returns the delivery of a notify block's heartbeat.
 func heartbeat(backup string, n *schema.Notify) delivery {
 	return delivery{backup: backup, name: heartbeatName, send: ifKnown(n.Heartbeat, Heartbeat(n.Heartbeat.Reveal()))}
 }
 
-// deliver makes the deliveries and sets their errors. An interrupt of the run does not end them.
+// runDeliveries runs all deliveries, and stores each one's error in it. Interrupting the command does not cancel them.
 func deliver(all []delivery) {
 	ctx, cancel := context.WithTimeout(context.Background(), notifyTime)
 	defer cancel()
@@ -159,9 +166,12 @@ func deliver(all []delivery) {
 	}
 }
 
-// noneArrived reports whether a block's message was sent, and reached nobody.
+// allMessagesFailed reports whether a backup block has message deliveries in all, and every one of them failed. It
+// ignores heartbeats.
 func noneArrived(all []delivery, backup string) bool {
-	own := slices.DeleteFunc(slices.Clone(all), func(d delivery) bool { return d.backup != backup || d.name == heartbeatName })
+	own := slices.DeleteFunc(slices.Clone(all), func(d delivery) bool {
+		return d.backup != backup || d.name == heartbeatName
+	})
 	return len(own) > 0 && !slices.ContainsFunc(own, func(d delivery) bool { return d.err == nil })
 }
 
@@ -172,16 +182,19 @@ func (d delivery) diagnostic(severity diag.Severity) diag.Diagnostic {
 	var wrong *URLError
 	switch {
 	case errors.As(d.err, &wrong):
-		out.Summary, out.Remedy = words.Capital(fmt.Sprintf("%s of backup %q is invalid", d.name, d.backup)), wrong.Remedy
+		out.Summary = words.Capital(fmt.Sprintf("%s of backup %q is invalid", d.name, d.backup))
+		out.Remedy = wrong.Remedy
 	case errors.Is(d.err, errNoValue):
-		out.Summary, out.Detail = words.Capital(fmt.Sprintf("%s of backup %q has no value", d.name, d.backup)),
+		out.Summary = words.Capital(fmt.Sprintf("%s of backup %q has no value", d.name, d.backup))
+		out.Detail =
 			"This machine can't send anything to that URL."
 		out.Remedy = "set the variable that the notify block names. For a schedule, set it and run: requeen apply"
 	}
 	return out
 }
 
-// CheckNotify reports the wrong URLs of notify blocks, as far as they have values here. It contacts nothing.
+// CheckNotify returns a diagnostic for each invalid URL in the notify blocks. It skips URLs that have no value on this
+// machine, and contacts nothing.
 func CheckNotify(cfg *schema.Config, severity diag.Severity) (ds diag.Diagnostics) {
 	check := func(backup, name string, url schema.Secret, f func(string) error) {
 		if !url.Known() {
@@ -203,22 +216,23 @@ func CheckNotify(cfg *schema.Config, severity diag.Severity) (ds diag.Diagnostic
 	return ds
 }
 
-// storedHistory is the content of a history file.
+// storedHistory is the content of the file that records what earlier runs of a backup block have reported.
 type storedHistory struct {
 	verdict.History
 	SwarmID string `json:"swarm_id,omitempty"`
 }
 
-// historyFile is beside the journals. A second swarm with the same name gets a file of its own.
+// historyFile returns the path of a backup block's notification history, next to the journals. A second swarm with the
+// same cluster name gets a separate file.
 func (s *Notifier) historyFile(n verdict.Night) string {
-	stem := filepath.Join(s.JournalRoot(), "notified:"+n.Cluster+":"+n.Block) // no label has a colon
+	stem := filepath.Join(s.JournalRoot(), "notified:"+n.Cluster+":"+n.Block) // labels can't contain a colon
 	if owner := loadHistory(stem + ".json").SwarmID; owner != "" && s.swarmID(owner) != owner {
 		stem += ":" + s.Config().Cluster.ID
 	}
 	return stem + ".json"
 }
 
-// swarmID returns the configured ID, or else the fallback.
+// configuredSwarmIDOr returns the swarm ID from the configuration, or fallback if there is none.
 func (s *Notifier) swarmID(fallback string) string {
 	if s.Config() == nil || s.Config().Cluster.ID == "" {
 		return fallback
@@ -226,7 +240,7 @@ func (s *Notifier) swarmID(fallback string) string {
 	return s.Config().Cluster.ID
 }
 
-// readHistory returns an empty history where none can be read.
+// readHistory returns the notification history of a backup block. The history is empty if its file can't be read.
 func (s *Notifier) readHistory(n verdict.Night) verdict.History {
 	return loadHistory(s.historyFile(n)).History
 }
@@ -245,20 +259,23 @@ func (s *Notifier) writeHistory(n verdict.Night, h verdict.History) {
 		err = atomicfile.Write(file, append(text, '\n'))
 	}
 	if err != nil {
-		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning,
-			Summary: fmt.Sprintf("The result of backup %q could not be saved for the next notification", n.Block),
-			Detail:  words.Sentence(err.Error()), Remedy: "make that directory writable, or name another with -journal"}})
+		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{
+			Severity: diag.Warning,
+			Summary:  fmt.Sprintf("The result of backup %q could not be saved for the next notification", n.Block),
+			Detail:   words.Sentence(err.Error()),
+			Remedy:   "make that directory writable, or name another with -journal",
+		}})
 	}
 }
 
-// ReportDrill notifies of a drill by hand that has made a backup suspect.
+// ReportDrill sends a notification if a manual drill has failed, which makes the backup suspect.
 func (s *Notifier) ReportDrill(ctx context.Context, repo *repository.Repository, b state.Backup, d state.Drill) {
 	if block := s.Config().Backup(b.Backup); d.Problem == "" || block == nil || block.Notify == nil {
 		return
 	}
 	e := s.failureEvent(b.Backup, d.At, drill.Failure(s.Config(), b, d.Public()))
 	e.where, e.drilled = d.Node, b.ID
-	others, _ := repo.List(ctx) // without them the message knows no good backup
+	others, _ := repo.List(ctx) // if this fails, the message can't name the last good backup
 	e.others = slices.DeleteFunc(others, func(o state.Backup) bool { return o.ID == b.ID })
 	s.remember(e)
 	s.Flush(assessment.Outcome{Config: s.Config(), At: s.Now()})

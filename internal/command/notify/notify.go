@@ -8,13 +8,13 @@ import (
 	"github.com/requeen/requeen/internal/base/parallel"
 )
 
-// Deadline is how long all deliveries of one run may take together.
+// DeliveryTimeout is how long all deliveries of one run may take together.
 const Deadline = 15 * time.Second
 
-// Delivery is one request to one service.
+// Delivery sends one message or heartbeat to one service.
 type Delivery func(context.Context) error
 
-// To returns the delivery of a message to a service's URL.
+// MessageDelivery returns a Delivery that sends m to the service at url.
 func To(url string, m Message) Delivery {
 	return func(ctx context.Context) error {
 		if err := Check(url); err != nil {
@@ -30,8 +30,8 @@ func To(url string, m Message) Delivery {
 	}
 }
 
-// Deliver makes all deliveries side by side, and returns the error of each. It does not
-// wait for those that are unfinished when the context ends.
+// Deliver runs all deliveries in parallel, and returns their errors in the same order. It does not wait for deliveries
+// that are still running when the context is done.
 func Deliver(ctx context.Context, deliveries []Delivery) []error {
 	return parallel.Map(deliveries, parallel.All, func(deliver Delivery) error {
 		done := make(chan error, 1)
@@ -45,7 +45,8 @@ func Deliver(ctx context.Context, deliveries []Delivery) []error {
 	})
 }
 
-// guarded turns a panic into an error. Its value is left out, since it may quote a URL.
+// callWithRecover calls f, and converts a panic to an error. The error omits the panic's value, which may contain a
+// URL.
 func guarded(f func() error) (err error) {
 	defer func() {
 		if recover() != nil {

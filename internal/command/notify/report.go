@@ -16,7 +16,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// runReport returns the troubles of a backup block at the end of a run.
+// buildRunResult returns the problems and warnings of a backup block at the end of a run, from the block's last event
+// and the run's outcome.
 func (s *Notifier) runReport(e hookEvent, outcome assessment.Outcome) (r verdict.Night) {
 	if e.drilled != "" {
 		outcome.Made = e.others
@@ -38,15 +39,16 @@ func (s *Notifier) runReport(e hookEvent, outcome assessment.Outcome) (r verdict
 			failure = v.Failed(e.Backup, failureCause(e), nextStep(e.Remedy))
 			failure.Code, failure.Node = e.Code, e.where
 		}
-		r.Flaws, r.Unjudged = append([]verdict.Flaw{failure}, damageFlaws(outcome.Damage, e.Backup, false)...), true
-		r.Flaws = append(r.Flaws, lists.Filter(v.Alarms(e.Backup), func(f verdict.Flaw) bool { return f.Kind == verdict.Vanished })...)
+		r.Unjudged = true
+		r.Flaws = append([]verdict.Flaw{failure}, damageFlaws(outcome.Damage, e.Backup, false)...)
+		vanished := lists.Filter(v.Alarms(e.Backup), func(f verdict.Flaw) bool { return f.Kind == verdict.Vanished })
+		r.Flaws = append(r.Flaws, vanished...)
 		return r
 	}
-	r.Flaws, r.Unjudged = v.Alarms(e.Backup), s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Quorum.IsSwarmUsable()
+	r.Flaws = v.Alarms(e.Backup)
+	r.Unjudged = s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Quorum.IsSwarmUsable()
 	r.Warnings = slices.Concat(s.Warnings, v.Changes(e.Backup), v.Cluster.Sources.StartFirstWarnings())
-	isAway := func(f verdict.Flaw) bool { return f.Kind == verdict.Away || f.Kind == verdict.Suspect }
-	isExplained := e.Code == diag.SourcesFailed && !r.IsWhole() || e.Code == diag.DataLeftBehind && slices.ContainsFunc(r.Flaws, isAway)
-	if e.Event == eventFailed && !isExplained {
+	if e.Event == eventFailed && !alarmsExplainFailure(r, e.Code) {
 		r.Flaws = append(r.Flaws, verdict.Other("run "+e.Code, e.Backup, "the backup was made, but its run failed: "+failureCause(e), nextStep(e.Remedy)))
 	}
 	r.Flaws = append(r.Flaws, damageFlaws(outcome.Damage, e.Backup, e.Event == eventSucceeded && r.IsWhole())...)
@@ -60,7 +62,21 @@ func (s *Notifier) runReport(e hookEvent, outcome assessment.Outcome) (r verdict
 	return r
 }
 
-// untriedDrill returns the flaw of a backup whose drill could not check all that it was to.
+// alarmsExplainFailure reports whether the alarms in a run's result already describe the failure with the given RQ code.
+func alarmsExplainFailure(r verdict.Night, code string) bool {
+	switch code {
+	case diag.SourcesFailed:
+		return !r.IsWhole()
+	case diag.DataLeftBehind:
+		return slices.ContainsFunc(r.Flaws, func(f verdict.Flaw) bool {
+			return f.Kind == verdict.Away || f.Kind == verdict.Suspect
+		})
+	}
+	return false
+}
+
+// incompleteDrillFlaws returns a flaw if the backup's drill could not run or could not check all data, and otherwise
+// nil.
 func (s *Notifier) untriedDrill(b *state.Backup) []verdict.Flaw {
 	if b.Checked == nil || b.Checked.Drill == nil {
 		return nil
@@ -70,7 +86,7 @@ func (s *Notifier) untriedDrill(b *state.Backup) []verdict.Flaw {
 		return []verdict.Flaw{verdict.Other("drill", b.Backup, "the drill on "+d.Node+" could not run: "+words.Clause(d.Untried), "requeen status")}
 	}
 	d.Data = lists.Map(d.Data, func(data state.DrillData) state.DrillData {
-		data.Databases = nil // the verdict has those
+		data.Databases = nil // package verdict already reports the databases
 		return data
 	})
 	if ds := diag.From(drill.Failure(s.Config(), *b, d)); len(ds) > 0 {
@@ -79,8 +95,8 @@ func (s *Notifier) untriedDrill(b *state.Backup) []verdict.Flaw {
 	return nil
 }
 
-// marginFlaw names the managers that are down, if the quorum would not survive one more. A
-// swarm whose managers are all up has no flaw, however few they are.
+// quorumMarginFlaws returns a flaw that names the unreachable managers if the swarm would lose its quorum with one more
+// failure. It returns nil if all managers are up, however few there are.
 func marginFlaw(block string, nodes []state.SwarmNode) []verdict.Flaw {
 	var down []string
 	voters := 0
@@ -102,16 +118,19 @@ func marginFlaw(block string, nodes []state.SwarmNode) []verdict.Flaw {
 // failureCause returns why a run has failed, without a full stop.
 func failureCause(e hookEvent) string {
 	cause := words.Clause(strings.TrimSpace(diag.Diagnostic{Summary: e.Error}.Hidden().Summary))
-	if e.where != "" && e.drilled == "" && !slices.Contains(strings.FieldsFunc(cause, func(r rune) bool { return !words.OfName(r, 0) }), e.where) {
+	names := strings.FieldsFunc(cause, func(r rune) bool { return !words.OfName(r, 0) })
+	if e.where != "" && e.drilled == "" && !slices.Contains(names, e.where) {
 		cause = "on " + e.where + ": " + cause
 	}
 	return cause
 }
 
-// longestRemedy is how many characters of a remedy a phone gets. Half a command would be worse than none.
+// maxRemedyLength is the length of the longest remedy that fits a notification on a phone. A longer one is replaced,
+// because a truncated command is worse than none.
 const longestRemedy = 300
 
-// nextStep returns a remedy that fits a phone.
+// remedyForNotification returns remedy without secrets and with a command to run. It returns "requeen status" if remedy
+// is empty or too long.
 func nextStep(remedy string) string {
 	if remedy == "" || len(remedy) > longestRemedy {
 		return "requeen status"
@@ -123,7 +142,8 @@ func nextStep(remedy string) string {
 	return remedy
 }
 
-// damageFlaws returns the findings for a night's message.
+// damageFlaws converts the damage that a run has found in the repositories to flaws for its notification. Similar
+// findings share one flaw.
 func damageFlaws(damage []repository.Finding, block string, isNewBackupWhole bool) (list []verdict.Flaw) {
 	remedy := diag.Remedy(diag.SourcesDamaged)
 	if isNewBackupWhole {
@@ -131,7 +151,8 @@ func damageFlaws(damage []repository.Finding, block string, isNewBackupWhole boo
 	}
 	for _, alike := range words.Alike(damage, assessment.DamageSummary) {
 		f := alike[len(alike)-1]
-		list = append(list, verdict.Other(string(verdict.NewDamage)+" "+f.Repository+" "+f.Node, block, assessment.DamageSummary(f)+". "+assessment.DamageDetail(f), remedy))
+		name := string(verdict.NewDamage) + " " + f.Repository + " " + f.Node
+		list = append(list, verdict.Other(name, block, assessment.DamageSummary(f)+". "+assessment.DamageDetail(f), remedy))
 	}
 	return list
 }

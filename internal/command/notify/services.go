@@ -33,14 +33,14 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/types"
 )
 
-// sender sends a message that is formatted for its service.
+// sender sends a title and a body that are already formatted for its service.
 type sender func(ctx context.Context, title, body string) error
 
-// services read the URLs of their schemes.
+// senderFactories maps each supported URL scheme to the function that parses such a URL and returns its sender.
 //
-// This table stands in for shoutrrr's router, which links the library's senders for generic and
-// smtp. Those two can execute a text/template, so the linker would keep every exported method of
-// the whole program: about 10 MB. We use the library's parsers for them, and send ourselves.
+// This table replaces shoutrrr's router, which would link the library's senders for generic and smtp. Those two can
+// execute a text/template, so the linker would keep every exported method of the whole program, about 10 MB. For those
+// schemes requeen uses only the library's parsers, and sends the message itself.
 var services = map[string]func(*url.URL) (sender, error){
 	"generic":    newWebhook,
 	"smtp":       newMail,
@@ -73,10 +73,10 @@ var services = map[string]func(*url.URL) (sender, error){
 	"zulip":      library[zulip.Service],
 }
 
-// markupOptions make a service read a message as HTML, Markdown or JSON.
+// markupOptions maps a URL scheme to the option that makes its service interpret a message as HTML, Markdown or JSON.
 var markupOptions = map[string]string{"telegram": "parsemode", "ntfy": "markdown", "discord": "json"}
 
-// library reads the URLs of a service of shoutrrr.
+// shoutrrrSender returns the sender for a URL of the shoutrrr service S.
 func library[S any, P interface {
 	*S
 	types.Service
@@ -84,7 +84,7 @@ func library[S any, P interface {
 	return prepare(P(new(S)), u)
 }
 
-// prepare initializes a service, without its option for markup.
+// initializeService initializes a shoutrrr service from a URL, without the URL's markup option, and returns its sender.
 func prepare(service types.Service, u *url.URL) (sender, error) {
 	if option := markupOptions[u.Scheme]; option != "" {
 		u.RawQuery = withoutOption(u.RawQuery, option)
@@ -101,7 +101,8 @@ func prepare(service types.Service, u *url.URL) (sender, error) {
 	}, nil
 }
 
-// withoutOption leaves the other options as they are written: services differ in how they decode them.
+// withoutOption removes an option from a URL's raw query. It leaves the other options exactly as written, because
+// services decode them differently.
 func withoutOption(query, option string) string {
 	return strings.Join(slices.DeleteFunc(strings.Split(query, "&"), func(pair string) bool {
 		name, _, _ := strings.Cut(pair, "=")

@@ -1,10 +1,10 @@
-// Package notify reports how a backup's run has ended.
+// Package notify reports the result of a backup run to hooks, notification services and heartbeat URLs.
 //
-//  1. hooks.go makes an event of each block's result, and runs on_success or on_failure.
-//  2. report.go adds the alarms of package verdict, which also decides what is news and words the message.
-//  3. notifier.go sends it to the URLs of shoutrrr, requests the heartbeat, and notes what was sent.
+//  1. hooks.go turns each backup block's result into an event, and runs on_success or on_failure.
+//  2. report.go adds the alarms of package verdict, which also decides what is new and writes the message.
+//  3. send.go sends the message to the shoutrrr URLs, requests the heartbeat, and records what was sent.
 //
-// The URLs are secrets: no error of this package contains a part of one, except a known scheme.
+// The URLs are secrets, so no error of this package contains any part of one, except a known scheme.
 package notify
 
 import (
@@ -18,20 +18,21 @@ import (
 type Notifier struct {
 	*workspace.Workspace
 
-	Fresh    state.Backup    // the backup for which a run made no other
-	Warnings []state.Problem // for the next message
+	Fresh    state.Backup    // the recent backup because of which the run made no new one
+	Warnings []state.Problem // added to the next message
 
-	hooked map[string]bool      // backups whose on_failure was run
-	events map[string]hookEvent // the last one of each backup block, until it is notified
-	// plannedHealthy is set if the last plan that was run found all managers up: one that is down since was stopped by it.
+	hooked map[string]bool      // the backup blocks whose on_failure hook has run
+	events map[string]hookEvent // the last event of each backup block that has not been sent yet
+	// wasHealthyAtPlan is set if all managers were up when the last executed plan was made. A manager that is down
+	// afterwards was stopped by that plan, and raises no alarm.
 	plannedHealthy bool
 }
 
 // New returns the Notifier of a workspace.
 func New(ws *workspace.Workspace) *Notifier { return &Notifier{Workspace: ws} }
 
-// ForgetFailures lets on_failure run again for each block.
+// ResetFailureHooks allows the on_failure hook of each backup block to run again.
 func (s *Notifier) ForgetFailures() { s.hooked = nil }
 
-// ConfigWarnings returns a warning for each wrong URL in a configuration.
+// ConfigWarnings returns a warning for each invalid URL in the configuration's notify blocks.
 func ConfigWarnings(cfg *schema.Config) diag.Diagnostics { return CheckNotify(cfg, diag.Warning) }

@@ -10,9 +10,11 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/telegram"
 )
 
-// newTelegram watches the library's requests. It reports success unless Telegram itself has answered with an error.
+// newTelegramSender returns the sender for a telegram:// URL. It checks the library's HTTP requests itself, because the
+// library reports success unless Telegram's API has answered with an error.
 func newTelegram(u *url.URL) (sender, error) {
-	service, client := new(telegram.Service), new(watchedClient)
+	service := new(telegram.Service)
+	client := new(watchedClient)
 	send, err := prepare(service, u)
 	service.SetHTTPClient(client)
 	return func(ctx context.Context, title, body string) error {
@@ -21,7 +23,7 @@ func newTelegram(u *url.URL) (sender, error) {
 	}, err
 }
 
-// watchedClient keeps the first failure of its requests.
+// errorRecordingClient is an HTTP client that remembers the first failed request.
 type watchedClient struct{ failure error }
 
 func (c *watchedClient) Do(request *http.Request) (*http.Response, error) {

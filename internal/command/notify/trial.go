@@ -16,17 +16,20 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// trialResult is what came of one URL in notify test. A schedule's host answers with a list of them.
+// deliveryTestResult is the result of notify test for one URL. A schedule's host returns a JSON list of these results.
 type trialResult struct {
 	Name    string           `json:"name"`
 	NoValue bool             `json:"no_value,omitempty"`
 	Problem *diag.Diagnostic `json:"problem,omitempty"`
 }
 
-// Test sends a message to the URLs of the block name, or of all blocks: from here, and from
-// their schedules' hosts. With isOnHost it is the part that runs on such a host, the node on.
+// SendTestMessages sends a test message to the URLs of the backup block name, or of all blocks if name is "". It sends
+// from this machine and from each schedule's host. isOnHost is set when it runs on such a host, whose node name is on,
+// and then it prints the results as JSON.
 func (s *Notifier) Test(ctx context.Context, name, on string, isOnHost bool) error {
-	blocks := lists.Filter(s.Config().Backups, func(b schema.Backup) bool { return b.Notify != nil && (name == "" || b.Name == name) })
+	blocks := lists.Filter(s.Config().Backups, func(b schema.Backup) bool {
+		return b.Notify != nil && (name == "" || b.Name == name)
+	})
 	if len(blocks) == 0 {
 		return noNotifyBlock(s.Config(), name)
 	}
@@ -48,14 +51,16 @@ func noNotifyBlock(cfg *schema.Config, name string) error {
 		Remedy: `add this to a backup block: notify { urls = [env("ALERT_URL")] }`}
 	if name != "" && cfg.Backup(name) == nil {
 		names := lists.Map(cfg.Backups, func(b schema.Backup) string { return b.Name })
-		d.Summary, d.Remedy = fmt.Sprintf("There is no backup block %q", name), words.DidYouMean(name, names, "to test all: requeen notify test")
+		d.Summary = fmt.Sprintf("There is no backup block %q", name)
+		d.Remedy = words.DidYouMean(name, names, "to test all: requeen notify test")
 	} else if name != "" {
 		d.Summary = fmt.Sprintf("Backup %q has no notify block", name)
 	}
 	return d
 }
 
-// testBlock shows what arrives from here and from the block's schedule, and returns what went wrong.
+// testBlock tests a backup block's URLs from this machine and from its schedule's host, prints the results, and returns
+// the problems.
 func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnostics {
 	fmt.Fprintf(s.Out, "Backup %q:\n", b.Name)
 	machine, _ := os.Hostname()
@@ -70,7 +75,7 @@ func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnost
 		return s.showTrial("here", here)
 	}
 	for i := range here {
-		if here[i].NoValue { // the schedule has its own values
+		if here[i].NoValue { // not a problem, because the schedule has its own values
 			here[i].Problem = nil
 		}
 	}
@@ -81,12 +86,16 @@ func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnost
 	return append(problems, terminal.Explain(err)...)
 }
 
-// trial sends the test message. It requests the heartbeat too: a check that was never requested raises no alarm.
+// testDeliveries sends a test message that names from as its sender, and returns a result for each URL. It also
+// requests the heartbeat, because a monitor that has never been requested raises no alarm.
 func (s *Notifier) trial(b schema.Backup, from string) (results []trialResult) {
-	all := messages(b.Name, b.Notify,
-		Message{Title: fmt.Sprintf("%s: test of backup %q", s.Config().Cluster.Name, b.Name),
-			Lines: []string{"This is a test from " + from + ". Nothing is wrong.",
-				"If a backup fails, the notification will arrive here."}})
+	all := messages(b.Name, b.Notify, Message{
+		Title: fmt.Sprintf("%s: test of backup %q", s.Config().Cluster.Name, b.Name),
+		Lines: []string{
+			"This is a test from " + from + ". Nothing is wrong.",
+			"If a backup fails, the notification will arrive here.",
+		},
+	})
 	if url := b.Notify.Heartbeat; url.Set() {
 		all = append(all, delivery{backup: b.Name, name: heartbeatName, send: ifKnown(url, Heartbeat(url.Reveal()))})
 	}
@@ -101,7 +110,8 @@ func (s *Notifier) trial(b schema.Backup, from string) (results []trialResult) {
 	return results
 }
 
-// trialOnHost runs the trial in the confinement of a block's schedule, with the values that it has there.
+// testFromScheduleHost runs the test on the host of a block's schedule, with the schedule's systemd sandbox and
+// variables.
 func (s *Notifier) trialOnHost(ctx context.Context, b schema.Backup) (results []trialResult, err error) {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
@@ -109,7 +119,9 @@ func (s *Notifier) trialOnHost(ctx context.Context, b schema.Backup) (results []
 	if !found {
 		return nil, fmt.Errorf("%s has no connection", b.Schedule.On)
 	}
-	answer, err := h.RunAsSchedule(ctx, host.ScheduleCommand{Cluster: s.Config().Cluster.Name, Backup: b.Name, Args: []string{"notify", "test", b.Name}, Timeout: 4 * Deadline})
+	answer, err := h.RunAsSchedule(ctx, host.ScheduleCommand{
+		Cluster: s.Config().Cluster.Name, Backup: b.Name, Args: []string{"notify", "test", b.Name}, Timeout: 4 * Deadline,
+	})
 	switch {
 	case err != nil:
 		return nil, err

@@ -13,8 +13,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// ReportUnloaded reports a run whose configuration can't be loaded to the URLs that
-// can still be read from it. The message names the mistake and its place, and quotes no line.
+// ReportConfigError notifies of a run of the backup block name whose configuration can't be loaded. It uses the URLs
+// that can still be read from the files. The message names the error and its position, but quotes no line, which could
+// contain a secret.
 func (s *Notifier) ReportUnloaded(name, on string, isScheduled bool, given schema.Options, cause error) {
 	cluster, block := schema.SalvageNotify(".", given, name)
 	ds := terminal.Explain(cause)
@@ -32,5 +33,6 @@ func (s *Notifier) ReportUnloaded(name, on string, isScheduled bool, given schem
 	if isScheduled {
 		remedy = "Install the schedule again: requeen apply"
 	}
-	s.send([]notice{{block, verdict.Unloaded(cluster, name, fmt.Sprintf("its configuration can't be used. On %s: %s", cmp.Or(on, machine), mistake), remedy, s.Now()), false}})
+	reason := fmt.Sprintf("its configuration can't be used. On %s: %s", cmp.Or(on, machine), mistake)
+	s.send([]notice{{block, verdict.Unloaded(cluster, name, reason, remedy, s.Now()), false}})
 }

@@ -9,12 +9,12 @@ import (
 	"unicode"
 )
 
-// URLError says what is wrong with a URL, without quoting it.
+// URLError describes what is wrong with a URL, without quoting the URL.
 type URLError struct{ Problem, Remedy string }
 
 func (e *URLError) Error() string { return e.Problem }
 
-// forms show how the URLs of common services are written.
+// exampleURLs shows the URL format of common services, by scheme.
 var forms = map[string]string{
 	"discord":  "discord://TOKEN@WEBHOOK_ID",
 	"generic":  "generic+https://HOST/PATH",
@@ -25,7 +25,7 @@ var forms = map[string]string{
 	"telegram": "telegram://TOKEN@telegram?chats=CHAT_ID",
 }
 
-// Scheme returns the service that a URL names, or "" if there is no such service.
+// Scheme returns the scheme of the service that a URL names, or "" if that service is not supported.
 func Scheme(raw string) string {
 	scheme, _, found := strings.Cut(strings.ToLower(raw), "://")
 	if scheme == "generic+https" || scheme == "generic+http" {
@@ -37,7 +37,7 @@ func Scheme(raw string) string {
 	return scheme
 }
 
-// Check returns a *URLError if no message can be sent to a URL. It contacts nothing.
+// ValidateURL returns a *URLError if raw is not a valid URL of a notification service. It contacts nothing.
 func Check(raw string) error {
 	u, err := parse(raw)
 	scheme := Scheme(raw)
@@ -49,7 +49,7 @@ func Check(raw string) error {
 			"For a webhook, write generic+" + u.Scheme + "://… For a service, use its own scheme, such as ntfy://… or slack://…"}
 	case scheme == "":
 		return &URLError{"it does not begin with a known service", "Begin it with one of these and ://: " + strings.Join(slices.Sorted(maps.Keys(services)), ", ") + "."}
-	case scheme == "matrix": // it logs in when its URL is read
+	case scheme == "matrix": // parsing a matrix URL would log in to the server
 		return nil
 	}
 	if guarded(func() error { _, err := locate(raw); return err }) == nil {
@@ -62,7 +62,7 @@ func Check(raw string) error {
 	return &URLError{fmt.Sprintf("a part of the URL is missing, or is not valid for %s", scheme), remedy}
 }
 
-// CheckHeartbeat returns a *URLError if a URL can't be requested. It contacts nothing.
+// ValidateHeartbeatURL returns a *URLError if raw is not a valid HTTP or HTTPS URL. It contacts nothing.
 func CheckHeartbeat(raw string) error {
 	u, err := parse(raw)
 	if err == nil && (!isWeb(u) || u.Host == "") {
@@ -85,7 +85,7 @@ func parse(raw string) (*url.URL, error) {
 	return u, nil
 }
 
-// locate prepares the service of a URL with a known scheme.
+// newSender returns the sender for a URL, whose scheme must be supported.
 func locate(raw string) (sender, error) {
 	u, err := parse(raw)
 	if err != nil {

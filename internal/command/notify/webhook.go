@@ -15,7 +15,8 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/specialized/generic"
 )
 
-// newWebhook reads a URL of the scheme generic. The message is posted as text, or as JSON with template=json.
+// newWebhookSender returns the sender for a URL with the scheme generic. It posts the message as text, or as JSON if
+// the URL has template=json.
 func newWebhook(u *url.URL) (sender, error) {
 	config, _ := generic.DefaultConfig()
 	if err := config.SetURL(u); err != nil {
@@ -31,7 +32,7 @@ func newWebhook(u *url.URL) (sender, error) {
 		if isJSON {
 			fields := prefixed(u, generic.ExtraPrefixChar)
 			fields[config.TitleKey], fields[config.MessageKey] = title, body
-			content, _ = json.Marshal(fields) // texts can always be encoded
+			content, _ = json.Marshal(fields) // a map of strings can always be encoded
 			contentType = config.ContentType
 		}
 		request, err := http.NewRequestWithContext(ctx, config.RequestMethod, config.WebhookURL().String(), bytes.NewReader(content))
@@ -47,10 +48,11 @@ func newWebhook(u *url.URL) (sender, error) {
 	}, nil
 }
 
-// camelHump is where a header's name such as acceptLanguage gets a hyphen.
+// camelCaseBoundary matches the places where a header name such as acceptLanguage needs a hyphen.
 var camelHump = regexp.MustCompile(`([a-z])([A-Z])`)
 
-// prefixed returns the options of a URL whose names begin with a mark, without the mark.
+// optionsWithPrefix returns the query options of a URL whose names start with prefix. The prefix is removed from the
+// names.
 func prefixed(u *url.URL, mark rune) map[string]string {
 	options := map[string]string{}
 	for key, values := range u.Query() {
@@ -63,7 +65,8 @@ func prefixed(u *url.URL, mark rune) map[string]string {
 
 const mostRedirects = 10
 
-// webClient follows no redirect that would drop the message, and tells no other server the URL.
+// httpClient refuses redirects that would drop the request's body. It also omits the Referer header, which would reveal
+// the URL to another server.
 var webClient = &http.Client{CheckRedirect: func(next *http.Request, before []*http.Request) error {
 	if next.ContentLength < before[0].ContentLength || len(before) >= mostRedirects {
 		return http.ErrUseLastResponse
@@ -74,7 +77,8 @@ var webClient = &http.Client{CheckRedirect: func(next *http.Request, before []*h
 
 const maxAnswer = 4 << 10
 
-// answerTo makes a request and returns the beginning of the answer, or an error unless the status is good.
+// doRequest sends a request, and returns the first bytes of the response's body. It returns an error unless the status
+// is below 300.
 func answerTo(request *http.Request) ([]byte, error) {
 	answer, err := webClient.Do(request)
 	if err != nil {
@@ -84,6 +88,6 @@ func answerTo(request *http.Request) ([]byte, error) {
 	if answer.StatusCode >= http.StatusMultipleChoices {
 		return nil, fmt.Errorf("status %d", answer.StatusCode)
 	}
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswer)) // the request has arrived
+	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswer)) // the request has arrived even if this fails
 	return text, nil
 }

@@ -20,9 +20,9 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// conclude checks the applications at the end of a backup run, and returns the error that decides its exit status. runErr is
-// the error of its steps. Apart from that, a backup run fails only for a service that runs without its data, or for a state
-// record that can't be used. Even a failed run records the data homes.
+// checkAfterRun checks the applications at the end of a backup run, and returns the error that decides the run's exit
+// status. runErr is the error of the run's steps. Apart from that error, a backup run fails only if a service runs
+// without its data, or the state record is unusable. Even a failed run records which node holds each service's data.
 func (s *Runner) conclude(ctx context.Context, progress execution.Progress, runErr error) (execution.Progress, error) {
 	if interrupt.Is(runErr) || errors.As(runErr, new(*locking.RetryableError)) {
 		return progress, runErr
@@ -40,9 +40,9 @@ func (s *Runner) conclude(ctx context.Context, progress execution.Progress, runE
 	case err == nil || recording.IsRecordError(err):
 	case planned == nil:
 		return progress, err
-	case planned.Swarm == nil: // a recent backup is enough, whether the swarm answers or not
+	case planned.Swarm == nil: // a recent backup is enough, whether or not the swarm answers
 		return progress, nil
-	default: // the backup is made, and its plan's observation still shows where the services ran
+	default: // the backup exists, and the observation behind its plan still shows where the services ran
 		findings, err = health.Judge(planned, forecast.Expected(cluster.Join(s.Config(), planned))), nil
 		if record := planned.Swarm.Record; record.IsUnusable() {
 			err = recording.UnusableError(cluster.UnusableRecord(record))

@@ -18,14 +18,15 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// prepareDrills is called before a run's backup. It reports whether drills may follow, and returns what to call after them.
-// Only the runs of a timer drill.
+// prepareDrills reports whether drills may follow a run, which is only the case for a run that a timer has started. It
+// must be called before the backup, because it creates the temporary key with which the drills decrypt that backup. If
+// mayFollow is true, the caller must call forgetKey after the drills.
 func (s *Runner) prepareDrills(opts BackupRunOptions) (mayFollow bool, forgetKey func()) {
 	block := s.Config().Backup(opts.Name)
 	if opts.Last == "" || block.Schedule == nil {
 		return false, nil
 	}
-	_ = os.Remove(s.driller.DrillingFile(block.Name)) // left by a power cut
+	_ = os.Remove(s.driller.DrillingFile(block.Name)) // a power failure may have left the file behind
 	if block.DrillBudget == nil {
 		return false, nil
 	}
@@ -37,8 +38,8 @@ func (s *Runner) prepareDrills(opts BackupRunOptions) (mayFollow bool, forgetKey
 	return true, forgetKey
 }
 
-// drill drills applications from a run's backup, once its result is reported. Nothing that happens in a drill changes that
-// result, runErr. It returns the updated Knowledge.
+// runDrills drills applications from the backup that a run has made, after the run's result runErr has been reported. A
+// drill never changes that result, but new alarms are sent. It returns the updated observations.
 func (s *Runner) drill(
 	ctx context.Context, opts BackupRunOptions, began time.Time, progress execution.Progress, runErr error,
 ) observation.Knowledge {
@@ -51,7 +52,8 @@ func (s *Runner) drill(
 	if b == nil || s.stages.Interrupts.Err() != nil || progress.Known.Inventory() == nil {
 		return progress.Known
 	}
-	if runErr != nil { // services that a failed run has left stopped wait for the run's end
+	// Services that a failed run left stopped are restarted only after the run ends, so don't delay that.
+	if runErr != nil {
 		var err error
 		progress, err = s.stages.Observe(ctx, progress, observe.Options{})
 		if err != nil || progress.Known.Swarm() == nil || len(plan.AtRest(progress.Known.Latest)) > 0 {
@@ -59,7 +61,8 @@ func (s *Runner) drill(
 		}
 	}
 	before := alarmKeys(s.stages.Outcome(progress), block.Name)
-	end := began.Add(min(block.Schedule.Period(), 24*time.Hour) * 3 / 4) // the timer starts no run while this one lasts
+	// Stop well before the next run is due, because the timer starts no run while this one is active.
+	end := began.Add(min(block.Schedule.Period(), 24*time.Hour) * 3 / 4) //
 	hasDrilled, err := s.driller.DrillInTurn(ctx, s.stages.Outcome(progress), block, *b, end)
 	if err != nil && ctx.Err() == nil {
 		s.Warn("The drills ended early", err)
@@ -73,6 +76,7 @@ func (s *Runner) drill(
 	return progress.Known
 }
 
+// alarmKeys returns the sorted keys of a backup block's alarms, for detecting whether the alarms have changed.
 func alarmKeys(result assessment.Outcome, block string) []string {
 	return lists.Set(slices.Concat(lists.Map(result.Verdict().Alarms(block), verdict.Flaw.Keys)...))
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// UndeclaredNodes observes the swarm, and returns the configuration and the nodes that no block of it declares.
+// UndeclaredNodes observes the swarm, and returns the configuration and the swarm's nodes that it does not declare.
 func (s *Runner) UndeclaredNodes(ctx context.Context) (*schema.Config, []*state.SwarmNode, error) {
 	if err := s.Open(); err != nil {
 		return nil, nil, err
@@ -45,14 +45,14 @@ func (s *Runner) UndeclaredNodes(ctx context.Context) (*schema.Config, []*state.
 	return s.Config(), c.Drift.UndeclaredEntries(), nil
 }
 
-// NodeFile is a new file of the configuration, with the block of one node.
+// NodeFile is a new configuration file that contains the block of one node.
 type NodeFile struct {
 	Name string
 	Text []byte
 }
 
-// AddNodes writes the files, and renews the schedules so that their runs reach these nodes. If no host can be
-// changed, it removes the files again.
+// AddNodes writes the node files, and updates the installed schedules so that their runs reach the new nodes. If that
+// update can't be planned, it removes the files again.
 func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summary, error) {
 	var written []string
 	undo := func(cause error) error {
@@ -85,7 +85,7 @@ func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summar
 	return summary.Of(progress), err
 }
 
-// createFile writes a file, and never over another.
+// createFile writes a node file, and fails if the file already exists.
 func createFile(f NodeFile) error {
 	if err := atomicfile.Create(f.Name, f.Text, 0o644); err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't write " + f.Name, Detail: err.Error() + ". Nothing was changed.",
@@ -94,8 +94,8 @@ func createFile(f NodeFile) error {
 	return nil
 }
 
-// planForNewNodes loads the configuration again, and plans its schedules and nothing else. The plan is nil if there
-// are none. It is an error if one can't be renewed, or only with an approval.
+// planForNewNodes reloads the configuration, and returns a plan that only updates the schedules, or nil if there are no
+// schedules. It returns an error if a schedule can't be updated, or its update needs approval.
 func (s *Runner) planForNewNodes(ctx context.Context) (_ *plan.Plan, progress execution.Progress, _ error) {
 	s.Unload()
 	if err := s.Open(); err != nil {

@@ -16,7 +16,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// checkOnly refuses a quick backup of anything but applications, or with the options of a block's own run.
+// validateOnlyFlag returns an error if -only names anything but applications, or is combined with options that apply
+// only to a block's regular run.
 func (opts BackupRunOptions) checkOnly() error {
 	for _, part := range opts.Only {
 		name, isApplication := strings.CutPrefix(part, "application.")
@@ -26,7 +27,8 @@ func (opts BackupRunOptions) checkOnly() error {
 				Remedy: "use -only=application.NAME, with a name that requeen status shows"}
 		}
 	}
-	if len(opts.Only) > 0 && (opts.Fresh > 0 || opts.Textfile+opts.On+opts.Last+opts.After != "") {
+	hasRegularRunOptions := opts.Fresh > 0 || opts.Textfile+opts.On+opts.Last+opts.After != ""
+	if len(opts.Only) > 0 && hasRegularRunOptions {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-only can't be used with -fresh, -textfile or the flags for schedules",
 			Detail: "A quick backup does not count as a run of its block.",
 			Remedy: "remove those flags. For regular backups of a few applications, " +
@@ -35,10 +37,12 @@ func (opts BackupRunOptions) checkOnly() error {
 	return nil
 }
 
-// runQuick is backup run with -only.
+// runQuickBackup implements backup run -only. It fails unless the backup has a consistent copy of all data, and prints
+// the command that restores it.
 func (s *Runner) runQuick(ctx context.Context, opts BackupRunOptions, progress execution.Progress) (execution.Progress, error) {
 	b, progress, err := s.quickBackup(ctx, progress, opts.Name, opts.Only)
-	if torn := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Grade() == state.GradeTorn }); err == nil && len(torn) > 0 {
+	torn := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Grade() == state.GradeTorn })
+	if err == nil && len(torn) > 0 {
 		err = diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Backup " + b.ID + " has no consistent copy of " + words.Some(lists.Map(torn, state.BackupData.ID)),
 			Detail: "The data changed while it was being read, so the application may not start from it.",
 			Remedy: "follow the advice in the note above, then make the backup again"}
@@ -49,8 +53,8 @@ func (s *Runner) runQuick(ctx context.Context, opts BackupRunOptions, progress e
 	return progress, locking.AsRetryable(err)
 }
 
-// quickBackup backs up some applications, named as application.NAME, in the way of a block. It fails unless all
-// their data are in the backup.
+// backUpApplications backs up the applications in only, each written as application.NAME, with the settings of a backup
+// block. It returns an error unless all their data is in the backup.
 func (s *Runner) quickBackup(
 	ctx context.Context, progress execution.Progress, block string, only []string,
 ) (state.Backup, execution.Progress, error) {
@@ -80,7 +84,8 @@ func (s *Runner) quickBackup(
 				Detail: "Another run has made a backup of all applications in the meantime.",
 				Remedy: "to see it: requeen backup list"}
 	}
-	if missing := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Missing && !d.Durability.IsDisposable() }); len(missing) > 0 {
+	missing := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Missing && !d.Durability.IsDisposable() })
+	if len(missing) > 0 {
 		return *b, progress, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed,
 			Summary: "Backup " + b.ID + " does not contain " + words.Some(lists.Map(missing, state.BackupData.ID)),
 			Detail:  "The data could not be read.", Remedy: "to see why: requeen status"}

@@ -25,11 +25,13 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// errElsewhere is a repository without the probe that the applying machine has written.
+// errDifferentRepository means that a repository, as this host sees it, does not contain the probe file that requeen
+// apply has written.
 var errElsewhere = errors.New("another repository")
 
-// rehearse tries on a schedule's host what its runs need, and writes a host.RehearsalResult. It takes no lock,
-// runs no hook, and records only the probe of its buckets and which backups exist.
+// runPreflightCheck tests on a schedule's host whether its runs can reach the nodes and repositories, and prints the
+// result as JSON. It takes no lock and runs no hook. It records only the safety checks of the buckets, and which
+// backups exist.
 func (s *Runner) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	verdict, asked, err := host.ReadRehearsal(opts.Given)
 	if err != nil {
@@ -52,7 +54,9 @@ func (s *Runner) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	var logins diag.Diagnostics
 	var wg sync.WaitGroup
 	wg.Go(func() { logins = s.tryLogins(ctx, b, asked.Nodes) })
-	failures := tryEach(asked.Repositories, func(label string) error { return s.tryRepository(ctx, b, label, asked.Probe) })
+	failures := tryEach(asked.Repositories, func(label string) error {
+		return s.tryRepository(ctx, b, label, asked.Probe)
+	})
 	if errors.Join(failures...) == nil {
 		s.probeDaily(ctx, b.Name)
 	}
@@ -70,17 +74,19 @@ func (s *Runner) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	return json.NewEncoder(s.Out).Encode(result)
 }
 
-// isElsewhere reports whether a repository is another one on this host, and none is known to be the same.
-// With one that is, a night is not in vain.
+// seesOnlyDifferentRepositories reports whether this host sees a different repository than requeen apply does, and no
+// repository is confirmed to be the same. failures has one entry per repository. One confirmed repository is enough to
+// make a backup run useful.
 func isElsewhere(failures []error) bool {
 	return errors.Is(errors.Join(failures...), errElsewhere) && !slices.Contains(failures, nil)
 }
 
-// findProbe returns errElsewhere if a repository lacks the probe. It leaves no note that the repository was seen.
+// checkProbeExists returns errDifferentRepository if a repository does not contain the probe file. It does not record
+// that this host has seen the repository.
 func (s *Runner) findProbe(ctx context.Context, backup, label, probe string) error {
 	declared := s.Config().Repository(label)
 	if declared == nil {
-		return errElsewhere // an interrupt came before the configuration was replaced
+		return errElsewhere // apply was interrupted before it replaced the configuration
 	}
 	r, err := repository.Open(ctx, s.RepositoryOptions(s.Config(), *declared, ""))
 	if err != nil {
@@ -94,7 +100,8 @@ func (s *Runner) findProbe(ctx context.Context, backup, label, probe string) err
 	return err
 }
 
-// tryRepository writes only where it has found the probe, so that it never begins a second repository.
+// checkRepository tests whether this host can write to a repository. It writes only after it has found the probe file,
+// so that it never starts a second repository.
 func (s *Runner) tryRepository(ctx context.Context, b *schema.Backup, label, probe string) error {
 	if err := s.findProbe(ctx, b.Name, label, probe); err != nil {
 		return err
@@ -111,13 +118,15 @@ func (s *Runner) tryRepository(ctx context.Context, b *schema.Backup, label, pro
 	return nil
 }
 
-// finding is something that a schedule lacks. The remedy is a sentence or more.
+// preflightProblem returns the diagnostic for a failed preflight check. summary continues the sentence "The schedule of
+// backup NAME on NODE", and remedy consists of complete sentences.
 func finding(b *schema.Backup, summary, detail, remedy string) diag.Diagnostic {
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Summary: fmt.Sprintf("The schedule of backup %q on %s %s", b.Name, b.Schedule.On, summary),
 		Detail: detail, Remedy: remedy + " Then run: requeen apply"}
 }
 
-// cause is an error without its remedy, which is meant for somebody who sits at this machine.
+// describeWithoutRemedy returns the summary and detail of an error. It omits the remedy, which assumes that the user is
+// logged in on the schedule's host.
 func cause(err error) string {
 	d := diag.From(err)[0]
 	return strings.TrimSpace(words.Sentence(words.Capital(d.Summary)) + " " + words.Capital(d.Detail))
@@ -129,7 +138,8 @@ func (s *Runner) repositoryFinding(b *schema.Backup, label, given string, err er
 		address = r.URL
 	}
 	scheme, path, _ := strings.Cut(address, "://")
-	summary, detail := fmt.Sprintf("can't use repository %q", label), words.Sentence(cause(err))
+	summary := fmt.Sprintf("can't use repository %q", label)
+	detail := words.Sentence(cause(err))
 	if errors.Is(err, errElsewhere) {
 		summary = fmt.Sprintf("does not see the same repository %q as this machine", label)
 		detail = fmt.Sprintf("requeen apply wrote a file into the repository, but %s can't find that file. "+
@@ -153,7 +163,8 @@ func (s *Runner) repositoryFinding(b *schema.Backup, label, given string, err er
 			"Or give root on %s credentials that can read and write the bucket.", on))
 }
 
-// sftpRemedy names one command that records the server's host key and puts a key of this host there.
+// sftpRemedy returns a remedy with a single command that records the SFTP server's host key and installs the schedule's
+// public key on that server.
 func sftpRemedy(s *schema.Schedule, address, given string) string {
 	server := "USER@SERVER"
 	if u, err := url.Parse(address); err == nil {
@@ -172,7 +183,8 @@ func sftpRemedy(s *schema.Schedule, address, given string) string {
 		"$ mkdir -p ~/.ssh && ssh-copy-id -s %s%s\n", s.On, before, key, server)
 }
 
-// tryLogins becomes root on each node. Nodes that fail alike share a finding.
+// checkLogins tests whether this host can run a command as root on each node. Nodes with the same remedy share one
+// diagnostic.
 func (s *Runner) tryLogins(ctx context.Context, b *schema.Backup, nodes []string) (findings diag.Diagnostics) {
 	type failure struct {
 		node string
@@ -194,7 +206,7 @@ func (s *Runner) tryLogins(ctx context.Context, b *schema.Backup, nodes []string
 	return findings
 }
 
-// errLocalNode is a node that only the applying machine can reach, since it is that machine.
+// errLocalNode means that a node has a local connection, so only the machine that runs requeen apply can reach it.
 var errLocalNode = errors.New("its connection is local, so only the machine that runs requeen apply can reach it")
 
 func (s *Runner) tryLogin(ctx context.Context, node string) error {
@@ -219,7 +231,8 @@ func loginRemedy(b *schema.Backup, err error) string {
 	return fmt.Sprintf("Add authorize = true to the schedule block. Or give root on %s its own ssh key without a passphrase, allow it on the node, and connect once by hand.", on)
 }
 
-// tryRestic runs the restic that the service names.
+// checkRestic returns a diagnostic if the backup is incremental and the restic program that the schedule's systemd
+// service names does not run.
 func tryRestic(ctx context.Context, b *schema.Backup) diag.Diagnostics {
 	if !b.Incremental {
 		return nil
@@ -229,15 +242,19 @@ func tryRestic(ctx context.Context, b *schema.Backup) diag.Diagnostics {
 	if err == nil {
 		return nil
 	}
-	return diag.Diagnostics{finding(b, "can't run restic", words.Sentence(strings.TrimSpace(fmt.Sprintf("%s: %v %s", program, err, words.LastLine(string(out))))),
-		words.Sentence(state.InstallRestic(b.Schedule.On)))}
+	detail := strings.TrimSpace(fmt.Sprintf("%s: %v %s", program, err, words.LastLine(string(out))))
+	remedy := state.InstallRestic(b.Schedule.On)
+	return diag.Diagnostics{finding(b, "can't run restic", words.Sentence(detail), words.Sentence(remedy))}
 }
 
-// missingValues finds the secrets that the runs need and the host lacks. Without any other value the
-// configuration does not load.
+// checkNotifyValues returns a diagnostic if a URL of the block's notify settings has no value on this host. Other
+// values need no check, because the configuration does not load without them.
 func (s *Runner) missingValues(b *schema.Backup, given string) diag.Diagnostics {
 	isMissing := func(v schema.Secret) bool { return v.Set() && !v.Known() }
-	if b.Notify == nil || !slices.ContainsFunc(b.Notify.URLs, isMissing) && !isMissing(b.Notify.Heartbeat) {
+	if b.Notify == nil {
+		return nil
+	}
+	if !slices.ContainsFunc(b.Notify.URLs, isMissing) && !isMissing(b.Notify.Heartbeat) {
 		return nil
 	}
 	unset := lists.Filter(s.Config().Outside.Environment, func(name string) bool {
@@ -249,8 +266,9 @@ func (s *Runner) missingValues(b *schema.Backup, given string) diag.Diagnostics 
 		"Set the URL's variable where you run requeen, which copies it to the host.")}
 }
 
-// checkPlace refuses a scheduled run that would store in another repository than the one that was applied. Without
-// a verdict the run looks for the probes itself. It waits if they are missing, because a verdict may just have come.
+// checkSameRepository returns an error if a scheduled run would store its backup in a different repository than the one
+// that requeen apply uses. If the preflight check has no result yet, the run looks for the probe files itself. If they
+// are missing, the error is retryable, because the check may have just finished and removed them.
 func (s *Runner) checkPlace(ctx context.Context, opts BackupRunOptions) error {
 	if opts.Given == "" {
 		return nil
@@ -262,16 +280,19 @@ func (s *Runner) checkPlace(ctx context.Context, opts BackupRunOptions) error {
 	if verdict == state.RehearsalElsewhere {
 		return refusal
 	}
-	if isElsewhere(tryEach(asked.Repositories, func(label string) error { return s.findProbe(ctx, opts.Name, label, asked.Probe) })) {
+	failures := tryEach(asked.Repositories, func(label string) error {
+		return s.findProbe(ctx, opts.Name, label, asked.Probe)
+	})
+	if isElsewhere(failures) {
 		return &locking.RetryableError{Cause: refusal}
 	}
 	return err
 }
 
-// maxParallelTries limits how many nodes or repositories are tried at the same time.
+// maxParallelChecks limits how many nodes or repositories are checked at the same time.
 const maxParallelTries = 32
 
-// tryEach calls try for all names in parallel, and returns the errors in their order.
+// checkInParallel calls try for all names in parallel, and returns the errors in the order of the names.
 func tryEach(names []string, try func(name string) error) []error {
 	return parallel.Map(names, maxParallelTries, try)
 }

@@ -18,21 +18,23 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// The files beside a schedule's journals. Installing a schedule removes the results, since its key may be new.
+// These files are stored next to a schedule's journals. Installing a schedule deletes the results, because its
+// credentials may have changed.
 const (
 	safetyResultsFile = ".safety"
 	safetyHistoryFile = ".safety-history"
 )
 
-// safetyHistory is a repository's last clear result, and the warning if that result was a change for the worse.
+// safetyHistory is the last conclusive result of a repository's safety check, with a warning if that result was worse
+// than the one before.
 type safetyHistory struct {
 	state.Safety
 	Warning string `json:"warning,omitempty"`
-	// IsLost reports that the history was damaged, so the next result may be a change for the worse.
+	// IsLost reports that the history file was damaged, so there is no earlier result to compare the next one with.
 	IsLost bool `json:"is_lost,omitempty"`
 }
 
-// ProbeSafety finds out whether this machine's credentials can destroy the backups in a repository.
+// ProbeSafety tests whether this machine's credentials can destroy the backups in the named repository.
 func (s *Runner) ProbeSafety(ctx context.Context, cfg *schema.Config, name string) state.Safety {
 	declared := *cfg.Repository(name)
 	if known := status.SafetyOfKind(declared.URL); known != nil {
@@ -43,13 +45,14 @@ func (s *Runner) ProbeSafety(ctx context.Context, cfg *schema.Config, name strin
 	result := state.Safety{Result: state.SafetyUnknown, Reason: "the repository could not be opened", IsTransient: true}
 	if r, err := repository.Open(ctx, s.RepositoryOptions(cfg, declared, "")); err == nil {
 		result = r.ProbeSafety(ctx)
-		_ = r.Close() // nothing is left to write
+		_ = r.Close() // there are no pending writes
 	}
 	result.CheckedAt = s.Now().UTC().Truncate(time.Second)
 	return result
 }
 
-// probeDaily probes each bucket of a schedule once per day of UTC, and keeps the results on the schedule's host.
+// probeSafetyDaily runs the safety check of each of a backup block's buckets at most once per UTC day, and stores the
+// results on the schedule's host. It queues a warning for each bucket that has become less safe.
 func (s *Runner) probeDaily(ctx context.Context, backup string) {
 	results, history := map[string]state.Safety{}, map[string]safetyHistory{}
 	_ = s.readNote(safetyResultsFile, &results) // without results, each bucket is probed again
@@ -61,18 +64,22 @@ func (s *Runner) probeDaily(ctx context.Context, backup string) {
 	for _, name := range s.Config().Backup(backup).Places() {
 		url := s.Config().Repository(name).URL
 		key := status.SafetyKey(url)
-		if status.SafetyOfKind(url) == nil && results[key].CheckedAt.Format(time.DateOnly) != s.Now().UTC().Format(time.DateOnly) {
+		isCheckedToday := results[key].CheckedAt.Format(time.DateOnly) == s.Now().UTC().Format(time.DateOnly)
+		if status.SafetyOfKind(url) == nil && !isCheckedToday {
 			results[key] = s.ProbeSafety(ctx, s.Config(), name)
 			history[name] = history[name].after(name, results[key])
 			s.writeNote(safetyHistoryFile, history)
 			s.writeNote(safetyResultsFile, results)
 		}
-		if text := history[name].Warning; text != "" { // a text is sent once, and again only if it reached nobody
+		// The notifier sends each text only once, unless the delivery failed.
+		if text := history[name].Warning; text != "" {
 			s.notifier.Warnings = append(s.notifier.Warnings, state.Problem{Code: diag.BackupsDeletable, Text: text, Remedy: status.SafetyRemedy})
 		}
 	}
 }
 
+// withResult returns the history of the named repository after a new result. It ignores a transient result, sets the
+// warning if the repository has become less safe, and clears the warning if it has become safer.
 func (h safetyHistory) after(name string, now state.Safety) safetyHistory {
 	switch {
 	case now.IsTransient:
@@ -91,7 +98,8 @@ func (h safetyHistory) after(name string, now state.Safety) safetyHistory {
 	return safetyHistory{Safety: now, Warning: h.Warning}
 }
 
-// rebuiltHistory replaces a damaged history by the last results, where those are clear.
+// rebuildHistory returns a replacement for a damaged history, made from the last results. A repository without a
+// conclusive result is marked as lost.
 func (s *Runner) rebuiltHistory(results map[string]state.Safety) map[string]safetyHistory {
 	history := map[string]safetyHistory{}
 	for _, r := range s.Config().Repositories {
@@ -103,7 +111,8 @@ func (s *Runner) rebuiltHistory(results map[string]state.Safety) map[string]safe
 	return history
 }
 
-// readNote takes a missing file for an empty one.
+// readStateFile decodes a JSON file in the journal directory. A missing file is not an error, and leaves into
+// unchanged.
 func (s *Runner) readNote(name string, into any) error {
 	text, err := os.ReadFile(filepath.Join(s.JournalRoot(), name))
 	if errors.Is(err, os.ErrNotExist) {
@@ -115,8 +124,9 @@ func (s *Runner) readNote(name string, into any) error {
 	return json.Unmarshal(text, into)
 }
 
+// writeStateFile stores value as JSON in the journal directory, and only warns if that fails.
 func (s *Runner) writeNote(name string, value any) {
-	text, _ := json.Marshal(value) // plain data
+	text, _ := json.Marshal(value) // plain data can always be encoded
 	if err := atomicfile.Write(filepath.Join(s.JournalRoot(), name), text); err != nil {
 		s.Warn("The result of the bucket's safety check could not be saved", err)
 	}

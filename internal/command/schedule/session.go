@@ -1,13 +1,14 @@
-// Package schedule is the backups that run unattended.
+// Package schedule implements backup run, the command that makes backups unattended.
 //
-//  1. Apply installs the files and values of operation/schedulespec on a host, and content.go reads them there.
-//     The units' texts are in host/systemd.
-//  2. rehearsal.go tries on that host whether its runs reach the nodes and the repositories.
-//  3. The timer starts backup run (run.go), which waits for other runs, plans one block's backup and applies it.
-//  4. It probes the bucket (safety.go), notifies, writes the metrics, and drills within its budget (drills.go).
-//  5. After a failed or killed run, after.go reports that and scales the services back.
+//  1. Apply installs the files and values of operation/schedulespec on a host, and content.go reads them on that host.
+//     The systemd units are defined in host/systemd.
+//  2. preflight.go tests on that host whether its runs can reach the nodes and the repositories.
+//  3. The timer starts backup run (run.go), which waits for other runs, plans one block's backup and applies the plan.
+//  4. The run checks the bucket's safety (safety.go), sends notifications, writes the metrics, and drills applications
+//     within its budget (drills.go).
+//  5. After a failed or killed run, after.go reports the failure and scales the stopped services up again.
 //
-// quick.go is backup run -only. node_add.go renews the schedules for a new node.
+// quick.go implements backup run -only. node_add.go updates the schedules for a new node.
 package schedule
 
 import (
@@ -18,7 +19,7 @@ import (
 	statuscommand "github.com/requeen/requeen/internal/command/status"
 )
 
-// Runner prepares schedules, and makes their runs.
+// Runner runs unattended backups and the preflight checks of their schedules.
 type Runner struct {
 	*workspace.Workspace
 

@@ -8,8 +8,9 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 )
 
-// limitUpkeep gives the run of a schedule with several runs a day the directory of that day. Days are those of UTC, as the
-// shares of the read-back are. So each day begins without local copies. Call finish after the backup.
+// limitMaintenanceToDaily makes the runs of a schedule that runs several times a day share one directory per day, so
+// that the repository's read-back and pruning happen only once a day. It uses UTC days, as the read-back does. Each day
+// starts without cached copies. The caller must call finish after the backup.
 func (s *Runner) limitUpkeep(opts BackupRunOptions, began time.Time) (finish func(hasMadeBackup bool)) {
 	schedule := s.Config().Backup(opts.Name).Schedule
 	if opts.Last == "" || schedule == nil || schedule.Period() >= 24*time.Hour {
@@ -17,14 +18,14 @@ func (s *Runner) limitUpkeep(opts BackupRunOptions, began time.Time) (finish fun
 	}
 	today := filepath.Join(s.JournalRoot(), ".upkeep", opts.Name, began.UTC().Format(time.DateOnly))
 	if _, err := os.Stat(today); err != nil {
-		_ = os.RemoveAll(filepath.Dir(today)) // other days only take room
+		_ = os.RemoveAll(filepath.Dir(today)) // the directories of earlier days only use up space
 	}
 	upkeep := repository.Upkeep(today)
 	s.Upkeep = upkeep
 	if err := os.MkdirAll(upkeep.Copies(), 0o700); err != nil {
 		s.Warn("The next run will repeat today's read-back and pruning", err)
 	}
-	return func(hasMadeBackup bool) { // removes the copies that a whole run has not used
+	return func(hasMadeBackup bool) { // deletes the cached copies that a complete run has not used
 		copies, _ := os.ReadDir(upkeep.Copies())
 		for _, c := range copies {
 			if info, err := c.Info(); err == nil && info.ModTime().Before(began) && hasMadeBackup {

@@ -14,17 +14,19 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// sizeTimeout is how long hosts may take to measure the data that no backup holds.
+// sizeTimeout is how long hosts may take to measure the data that is in no backup.
 const sizeTimeout = time.Second
 
-// Judge observes the cluster, and returns its status without the sizes of the repositories. It also returns known with
-// that observation, even together with an error.
+// BuildReport observes the cluster, and returns its status report without the sizes of the repositories. It also
+// returns known updated with the new observation, even if there is an error.
 func (s *Monitor) Judge(
 	ctx context.Context, known observation.Knowledge, t status.Thresholds,
 ) (*status.Report, observation.Knowledge, error) {
 	return s.judge(ctx, known, t, &repositorySizes{measuredAt: s.Now()})
 }
 
+// buildReportWithSizes is like BuildReport, but includes the sizes of the repositories, which it measures again when
+// they are due.
 func (s *Monitor) judge(
 	ctx context.Context, known observation.Knowledge, t status.Thresholds, sizes *repositorySizes,
 ) (*status.Report, observation.Knowledge, error) {
@@ -51,10 +53,10 @@ func (s *Monitor) judge(
 	return report, known, err
 }
 
-// forecastLosses observes the cluster, and returns what the loss of each host would cost.
+// forecastLosses observes the cluster, and returns what would be lost if each of its hosts failed.
 func (s *Monitor) forecastLosses(ctx context.Context) (*loss.Table, error) {
 	options := observe.Options{Storage: true}
-	for _, r := range s.Config().Repositories { // a repository on a share outlasts its host
+	for _, r := range s.Config().Repositories { // a repository on a network share survives the loss of its host
 		if dir, isLocal := strings.CutPrefix(r.URL, "file://"); isLocal {
 			options.Paths = append(options.Paths, dir)
 		}

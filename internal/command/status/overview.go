@@ -8,7 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// WriteOverview writes the overview of an observation as a whole: a web server reads it at any time, as another user.
+// WriteOverview writes the HTML overview of a status report to file. The write is atomic and the file is
+// world-readable, because a web server may read it at any time as another user.
 func (s *Monitor) WriteOverview(file string, r *status.Report, seen *state.State) error {
 	text := ui.Public(ui.Overview{Config: s.Config(), Repositories: seen.Repositories, Report: r, Now: s.Now().Local()})
 	if err := atomicfile.WriteMode(file, []byte(text), 0o644); err != nil {

@@ -1,5 +1,5 @@
-// Package status is the command status: it observes, has package status judge, and writes the result to the
-// terminal, a file of metrics or a page, once or repeatedly.
+// Package status implements the status command. It observes the cluster, gets the findings from report/status, and
+// writes them to the terminal, a metrics file or an HTML page, once or repeatedly.
 package status
 
 import (
@@ -7,7 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 )
 
-// Monitor shows the state of a cluster.
+// Monitor reports the status of a cluster and its backups.
 type Monitor struct {
 	*workspace.Workspace
 	planner *planning.Planner

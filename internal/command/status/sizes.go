@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// repositorySizes caches the sizes of the repositories for an hour, because measuring lists every object, and a bucket
-// bills for that.
+// repositorySizes caches the sizes of the repositories for an hour, because measuring lists every object, and storage
+// providers charge for that.
 type repositorySizes struct {
 	measuredAt time.Time
 	byName     map[string]*state.Usage
@@ -15,7 +15,8 @@ type repositorySizes struct {
 
 func (r *repositorySizes) isDue(now time.Time) bool { return now.Sub(r.measuredAt) >= time.Hour }
 
-// update stores the sizes from an observation for which they were due, and adds the stored ones to any other.
+// update refreshes the cache from an observation if a measurement was due, and then copies the cached sizes into the
+// observation.
 func (r *repositorySizes) update(st *state.State, now time.Time) {
 	if r.isDue(now) {
 		r.measuredAt, r.byName = now, map[string]*state.Usage{}

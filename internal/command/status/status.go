@@ -19,15 +19,16 @@ import (
 // StatusOptions are the options of Status.
 type StatusOptions struct {
 	Thresholds status.Thresholds
-	All        bool // every node and source, also in a large swarm
-	IfLost     bool // show what each loss would cost, and nothing else
-	Watch      bool // again after each Interval, until an interrupt
+	All        bool // lists every node and source, even in a large swarm
+	IfLost     bool // shows only what would be lost with each host
+	Watch      bool // repeats the check after each Interval until interrupted
 	Interval   time.Duration
-	Textfile   string // for the metrics
-	HTML       string // for the overview
+	Textfile   string // the file for the metrics; "" for none
+	HTML       string // the file for the HTML overview; "" for none
 }
 
-// Status shows the state of the cluster and its backups. Its exit status is for monitoring.
+// Status prints the status of the cluster and its backups. Its error carries an exit status that monitoring systems can
+// use.
 func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
@@ -44,7 +45,8 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 	if opts.IfLost {
 		return s.showLosses(ctx, opts.All)
 	}
-	last, sizes := status.Unsure, &repositorySizes{}
+	last := status.Unsure
+	sizes := &repositorySizes{}
 	for {
 		r, known, err := s.judge(ctx, observation.Knowledge{}, opts.Thresholds, sizes)
 		switch {
@@ -64,11 +66,11 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 				return err
 			}
 		}
-		if err := s.showStatus(r, opts); err != nil || !opts.Watch {
-			if err == nil {
-				err = verdictStatus(last)
-			}
+		if err := s.showStatus(r, opts); err != nil {
 			return err
+		}
+		if !opts.Watch {
+			return verdictStatus(last)
 		}
 		select {
 		case <-ctx.Done():
@@ -94,7 +96,7 @@ func (s *Monitor) showLosses(ctx context.Context, isAll bool) error {
 	return nil
 }
 
-// verdictStatus is the exit status for monitoring.
+// exitStatusFor returns the exit status for a verdict as an error, or nil for status 0.
 func verdictStatus(v status.Verdict) error {
 	switch v {
 	case status.Attention:
@@ -128,13 +130,14 @@ func (s *Monitor) showStatus(r *status.Report, opts StatusOptions) error {
 	return nil
 }
 
-// WriteMetrics writes a report for node_exporter's textfile collector. series selects the backup blocks.
+// WriteMetrics writes a report's metrics to a file for node_exporter's textfile collector. series selects the backup
+// blocks to include.
 func WriteMetrics(file string, r *status.Report, series func(backup string) bool) error {
 	return metricsFile(file, view.MetricsOf(r, series))
 }
 
-// metricsFile writes the file as a whole: the collector reads it at any time, as
-// another user.
+// writeMetricsFile writes text to a .prom file. The write is atomic and the file is world-readable, because the
+// collector may read it at any time as another user.
 func metricsFile(file, text string) error {
 	if !strings.HasSuffix(file, ".prom") {
 		return diag.Diagnostic{Severity: diag.Error, Summary: file + " does not end in .prom", Detail: "node_exporter reads only .prom files.", Remedy: "use a .prom file in -textfile"}

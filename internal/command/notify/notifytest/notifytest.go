@@ -1,4 +1,4 @@
-// Package notifytest has receivers of notifications on loopback, for tests.
+// Package notifytest provides local HTTP and SMTP servers that receive notifications in tests.
 package notifytest
 
 import (
@@ -14,14 +14,14 @@ import (
 	"time"
 )
 
-// Received is one request, or one mail.
+// Received is an HTTP request or a mail that a Receiver has accepted.
 type Received struct {
-	Target string // method and path with query, or the lines of SMTP before the data
+	Target string // the HTTP method and request URI, or the SMTP commands before the data
 	Header http.Header
 	Body   string
 }
 
-// Receiver keeps what arrives.
+// Receiver records the requests or mails that a test server receives.
 type Receiver struct {
 	Address string // host:port
 
@@ -29,7 +29,7 @@ type Receiver struct {
 	got []Received
 }
 
-// Take returns what has arrived since the last call.
+// Take returns everything that was received since the previous call.
 func (r *Receiver) Take() []Received {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -44,14 +44,15 @@ func (r *Receiver) add(got Received) {
 	r.got = append(r.got, got)
 }
 
-// HTTP starts a web server. A path with "refuse" gets status 403 and its own URL as the
-// answer, and one with "hang" gets none. One with "unknown" gets what Healthchecks says of an unknown check.
+// HTTP starts a web server on the loopback address. If a request's path contains "refuse", it answers with status 403
+// and the request's URL. For "hang" it never answers, and for "unknown" it answers as Healthchecks does for an unknown
+// check.
 func HTTP(t *testing.T) *Receiver { return HTTPAt(t, "127.0.0.1") }
 
-// HTTPAt starts it on another address of this machine, such as a lab's gateway.
+// HTTPAt is like HTTP, but listens on another address of this machine, such as a lab's gateway.
 func HTTPAt(t *testing.T, ip string) *Receiver {
 	r, listener := listen(t, ip)
-	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+	handler := http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		body, _ := io.ReadAll(q.Body)
 		switch {
 		case strings.Contains(q.URL.Path, "hang"):
@@ -64,7 +65,8 @@ func HTTPAt(t *testing.T, ip string) *Receiver {
 			r.add(Received{q.Method + " " + q.URL.RequestURI(), q.Header, string(body)})
 			_, _ = io.WriteString(w, "{}")
 		}
-	})}
+	})
+	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: handler}
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(func() { _ = server.Close() })
 	return r
@@ -79,14 +81,14 @@ func listen(t *testing.T, ip string) (*Receiver, net.Listener) {
 	return &Receiver{Address: listener.Addr().String()}, listener
 }
 
-// SMTP starts a mail server that takes any login, and refuses recipients with "refuse".
+// SMTP starts a mail server that accepts any login, and rejects recipients whose address contains "refuse".
 func SMTP(t *testing.T) *Receiver {
 	r, listener := listen(t, "127.0.0.1")
 	return r.serveMail(listener, nil)
 }
 
-// SecureSMTP is SMTP with a certificate that nobody trusts. It speaks TLS from the start, or else offers
-// STARTTLS, and after that no other login than LOGIN.
+// SecureSMTP is like SMTP, but uses TLS with an untrusted certificate. With isImplicit it uses TLS from the start.
+// Otherwise it offers STARTTLS, and then only the LOGIN mechanism.
 func SecureSMTP(t *testing.T, isImplicit bool) *Receiver {
 	web := httptest.NewTLSServer(nil)
 	web.Close()
@@ -147,7 +149,8 @@ func (r *Receiver) session(conn net.Conn, startTLS *tls.Config) {
 	}
 }
 
-// Expect compares what has arrived: one message that begins so, or none, and the heartbeat.
+// Expect fails the test unless, since the last call, exactly one message with the prefix message has arrived (none if
+// message is ""), and one heartbeat has arrived if and only if heartbeat is set.
 func (r *Receiver) Expect(t *testing.T, message string, heartbeat bool) {
 	t.Helper()
 	var texts []string
@@ -160,7 +163,9 @@ func (r *Receiver) Expect(t *testing.T, message string, heartbeat bool) {
 		}
 	}
 	text := strings.Join(texts, "\n")
-	if len(texts) != min(len(message), 1) || !strings.HasPrefix(text, message) || beats > 1 || (beats == 1) != heartbeat {
+	isMessageRight := len(texts) == min(len(message), 1) && strings.HasPrefix(text, message)
+	isHeartbeatRight := beats <= 1 && (beats == 1) == heartbeat
+	if !isMessageRight || !isHeartbeatRight {
 		t.Errorf("%d heartbeats, and %d messages:\n%s\nwant:\n%s", beats, len(texts), text, message)
 	}
 }
