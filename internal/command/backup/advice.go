@@ -12,7 +12,7 @@ import (
 // restoreAdviceRewriter returns a function that rewrites a message by replacing the restore commands that the planner
 // would refuse. inventory is an observation that includes the hosts' data, or nil. If it is nil, the hosts are
 // contacted only to confirm a refusal, because they show whether a node was renamed or its data has moved.
-func (s *Commands) restoreChecker(ctx context.Context, inventory *state.State) func(message string) string {
+func (s *Commands) restoreAdviceRewriter(ctx context.Context, inventory *state.State) func(message string) string {
 	newChecker := func(st *state.State) *advice.Checker {
 		return advice.ForLater(plan.Input{Config: s.Config(), State: st, Now: s.Now().UTC()})
 	}

@@ -26,7 +26,7 @@ type StoredCluster struct {
 func StoredClusters(ctx context.Context, url, asOf string) ([]StoredCluster, error) {
 	names, err := repository.Clusters(ctx, url, asOf)
 	list := lists.Map(names, func(name string) StoredCluster {
-		return StoredCluster{name, newestStored(ctx, url, asOf, name)}
+		return StoredCluster{name, newestReadableBackup(ctx, url, asOf, name)}
 	})
 	slices.SortStableFunc(list, func(a, b StoredCluster) int { return b.Newest.TakenAt.Compare(a.Newest.TakenAt) })
 	return list, err
@@ -34,8 +34,9 @@ func StoredClusters(ctx context.Context, url, asOf string) ([]StoredCluster, err
 
 // newestReadableBackup returns a cluster's newest backup in the repository at url, or the zero value if no backup can
 // be read.
-func newestStored(ctx context.Context, url, asOf, cluster string) (newest state.Backup) {
-	repo, err := repository.Open(ctx, repository.Options{Name: cluster, URL: url, AsOf: asOf, Cluster: cluster, NoNewBackups: true})
+func newestReadableBackup(ctx context.Context, url, asOf, cluster string) (newest state.Backup) {
+	repo, err := repository.Open(ctx, repository.Options{Name: cluster, URL: url, AsOf: asOf, Cluster: cluster,
+		NoNewBackups: true})
 	if err != nil {
 		return newest
 	}
@@ -53,12 +54,13 @@ func (c StoredCluster) String() string {
 	if c.Newest.ID == "" {
 		return c.Name
 	}
-	return terminal.ShownText(fmt.Sprintf("%s (%s at %s, %s)", c.Name, c.Newest.Node, c.Newest.Address, words.Time(c.Newest.TakenAt)))
+	return terminal.ShownText(fmt.Sprintf("%s (%s at %s, %s)", c.Name, c.Newest.Node, c.Newest.Address,
+		words.Time(c.Newest.TakenAt)))
 }
 
 // mayIncludeHosts reports whether the cluster's newest backup has a node for each of the hosts. It also returns true if
 // the cluster's nodes are unknown.
-func (c StoredCluster) mayHave(hosts []schema.NewHost) bool {
+func (c StoredCluster) mayIncludeHosts(hosts []schema.NewHost) bool {
 	names := lists.Map(c.Newest.Nodes, func(n state.BackupNode) string { return n.Name })
 	isUnknownNode := func(h schema.NewHost) bool { return !slices.Contains(names, h.Node) }
 	return len(names) == 0 || !slices.ContainsFunc(hosts, isUnknownNode)
@@ -67,17 +69,18 @@ func (c StoredCluster) mayHave(hosts []schema.NewHost) bool {
 // chooseCluster returns the name of the only cluster that has the nodes named in -host, or an error unless exactly one
 // cluster does.
 func chooseCluster(all []StoredCluster, hosts []schema.NewHost) (string, error) {
-	matching := lists.Filter(all, func(c StoredCluster) bool { return c.mayHave(hosts) })
+	matching := lists.Filter(all, func(c StoredCluster) bool { return c.mayIncludeHosts(hosts) })
 	if len(matching) == 1 {
 		return matching[0].Name, nil
 	}
 	return "", diag.Diagnostic{Severity: diag.Error, Summary: "There are backups of several clusters",
-		Detail: "They are: " + strings.Join(lists.Set(lists.Map(all, StoredCluster.String)), ", ") + ".", Remedy: "add -cluster NAME"}
+		Detail: "They are: " + strings.Join(lists.Set(lists.Map(all, StoredCluster.String)), ", ") + ".",
+		Remedy: "add -cluster NAME"}
 }
 
 // checkSingleSwarm returns an error if several swarms have stored backups under the same cluster name, because requeen
 // can't tell which swarm is meant.
-func refuseSeveralSwarms(ctx context.Context, repo *repository.Repository) error {
+func checkSingleSwarm(ctx context.Context, repo *repository.Repository) error {
 	backups, err := repo.List(ctx)
 	backups = lists.Filter(backups, func(b state.Backup) bool { return b.Kind == state.KindRegular && holdsConfig(b) })
 	slices.SortFunc(backups, func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) })
@@ -85,13 +88,15 @@ func refuseSeveralSwarms(ctx context.Context, repo *repository.Repository) error
 	for _, b := range backups {
 		if !slices.Contains(swarms, b.SwarmID) {
 			swarms = append(swarms, b.SwarmID)
-			newest = append(newest, terminal.ShownText(fmt.Sprintf("%s of swarm %s (%s at %s)", b.ID, b.SwarmID, b.Node, b.Address)))
+			newest = append(newest,
+				terminal.ShownText(fmt.Sprintf("%s of swarm %s (%s at %s)", b.ID, b.SwarmID, b.Node, b.Address)))
 		}
 	}
 	if len(swarms) < 2 {
 		return err
 	}
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.TwoClusters, Summary: "Several swarms have backups under this cluster's name",
-		Detail: "Their newest backups are " + words.List(newest) + ". Nothing was written.",
-		Remedy: "add the ID of the backup that you want to the command"}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.TwoClusters,
+		Summary: "Several swarms have backups under this cluster's name",
+		Detail:  "Their newest backups are " + words.List(newest) + ". Nothing was written.",
+		Remedy:  "add the ID of the backup that you want to the command"}
 }

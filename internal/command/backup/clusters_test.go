@@ -33,7 +33,7 @@ func TestChooseCluster(t *testing.T) {
 
 func TestNoBackupIsChosenAmongSeveralSwarms(t *testing.T) {
 	repo, _ := putInto(t, "file://"+t.TempDir(), "20260301T031000Z-0a1b2c", "")
-	if err := refuseSeveralSwarms(t.Context(), repo); err != nil {
+	if err := checkSingleSwarm(t.Context(), repo); err != nil {
 		t.Errorf("with one swarm: %v", err)
 	}
 	const other = "20260302T031000Z-0a1b2c"
@@ -48,7 +48,7 @@ func TestNoBackupIsChosenAmongSeveralSwarms(t *testing.T) {
 		t.Fatal(err)
 	}
 	var d diag.Diagnostic
-	if err := refuseSeveralSwarms(t.Context(), repo); !errors.As(err, &d) || !strings.Contains(d.Detail, other) || !strings.Contains(d.Detail, "20260301T031000Z") {
+	if err := checkSingleSwarm(t.Context(), repo); !errors.As(err, &d) || !strings.Contains(d.Detail, other) || !strings.Contains(d.Detail, "20260301T031000Z") {
 		t.Errorf("with two swarms: %v", err)
 	}
 }

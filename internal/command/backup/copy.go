@@ -31,27 +31,27 @@ type copiedBackup struct {
 	Bytes   int64  `json:"bytes"`
 	// IsReencrypted reports that the backup was encrypted again for the target. Otherwise the stored objects are
 	// identical.
-	Anew bool `json:"encrypted_anew"`
+	IsReencrypted bool `json:"encrypted_anew"`
 	// AlreadyExisted reports that the target already had the backup, so nothing was written.
-	There bool `json:"was_there"`
+	AlreadyExisted bool `json:"was_there"`
 }
 
 // CopyBackup copies a backup into another repository.
 func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
-	if err := opts.check(); err != nil {
+	if err := opts.validate(); err != nil {
 		return err
 	}
 	open, err := s.OpenRepositories(ctx, "", opts.To)
 	if err != nil {
 		return err
 	}
-	to, err := opts.target(ctx, open, s.JournalRoot())
+	to, err := opts.openTarget(ctx, open, s.JournalRoot())
 	if err != nil {
 		return err
 	}
-	from, b, err := opts.source(ctx, open, id)
+	from, b, err := opts.findSourceBackup(ctx, open, id)
 	if err != nil {
 		return err
 	}
@@ -60,27 +60,28 @@ func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) 
 	} else if first != nil && first.Root {
 		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{beginsOnRoot(to.Name(), first)})
 	}
-	done, err := s.copied(ctx, to, from, b)
+	result, err := s.copyWithLock(ctx, to, from, b)
 	if err != nil {
 		return err
 	}
 	if s.JSON {
-		return terminal.WriteLines(s.Out, done)
+		return terminal.WriteLines(s.Out, result)
 	}
-	what := "unchanged"
+	encryption := "unchanged"
 	switch {
-	case done.There:
-		fmt.Fprintf(s.Out, "Backup %s is already in repository %q, so nothing was copied.\n", done.ID, done.To)
+	case result.AlreadyExisted:
+		fmt.Fprintf(s.Out, "Backup %s is already in repository %q, so nothing was copied.\n", result.ID, result.To)
 		return nil
-	case done.Anew:
-		what = "re-encrypted"
+	case result.IsReencrypted:
+		encryption = "re-encrypted"
 	}
-	fmt.Fprintf(s.Out, "Copied backup %s from repository %q to %q: %d files, %s, %s.\n", done.ID, done.From, done.To,
-		done.Objects, words.Size(done.Bytes), what)
+	fmt.Fprintf(s.Out, "Copied backup %s from repository %q to %q: %d files, %s, %s.\n", result.ID,
+		result.From, result.To,
+		result.Objects, words.Size(result.Bytes), encryption)
 	return nil
 }
 
-func (opts CopyOptions) check() error {
+func (opts CopyOptions) validate() error {
 	refuse := func(summary, detail, remedy string) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 	}
@@ -88,12 +89,14 @@ func (opts CopyOptions) check() error {
 	case opts.To == "" && opts.ToURL == "":
 		return refuse("-to is missing", "It names the repository for the copy.", "add -to NAME, or -to-url URL")
 	case opts.To != "" && opts.ToURL != "":
-		return refuse("-to and -to-url can't be used together", "Both name the repository for the copy.", "remove one of them")
+		return refuse("-to and -to-url can't be used together", "Both name the repository for the copy.",
+			"remove one of them")
 	case opts.To != "" && opts.To == opts.From:
-		return refuse("-from and -to name the same repository", "A copy needs a second repository.", "use two different repositories")
+		return refuse("-from and -to name the same repository", "A copy needs a second repository.",
+			"use two different repositories")
 	}
-	u, wrong := repourl.Parse(opts.ToURL)
-	for _, p := range wrong {
+	u, problems := repourl.Parse(opts.ToURL)
+	for _, p := range problems {
 		if !p.Odd {
 			continue
 		}
@@ -107,9 +110,12 @@ func (opts CopyOptions) check() error {
 }
 
 // openTarget returns the repository that receives the copy.
-func (opts CopyOptions) target(ctx context.Context, open catalog.Catalog, journal string) (*repository.Repository, error) {
+func (opts CopyOptions) openTarget(
+	ctx context.Context, open catalog.Catalog, journal string,
+) (*repository.Repository, error) {
 	if opts.ToURL != "" {
-		return repository.Open(ctx, repository.Options{Name: opts.ToURL, URL: opts.ToURL, Cluster: open.Config.Cluster.Name, Seen: catalog.SeenRepositories(journal)})
+		return repository.Open(ctx, repository.Options{Name: opts.ToURL, URL: opts.ToURL,
+			Cluster: open.Config.Cluster.Name, Seen: catalog.SeenRepositories(journal)})
 	}
 	if r := open.Repositories[opts.To]; r != nil {
 		return r, nil
@@ -119,46 +125,50 @@ func (opts CopyOptions) target(ctx context.Context, open catalog.Catalog, journa
 
 // findSourceBackup finds the backup to copy in the repository of -from. Without -from, it uses the first repository
 // that holds the backup, other than the target.
-func (opts CopyOptions) source(ctx context.Context, open catalog.Catalog, id string) (*repository.Repository, state.Backup, error) {
+func (opts CopyOptions) findSourceBackup(
+	ctx context.Context, open catalog.Catalog, id string,
+) (*repository.Repository, state.Backup, error) {
 	if opts.From != "" && open.Repositories[opts.From] == nil {
 		return nil, state.Backup{}, noRepository(open, opts.From, "-from")
 	}
-	places := map[string]*repository.Repository{}
+	candidates := map[string]*repository.Repository{}
 	for _, r := range open.Config.Repositories {
 		if r.Name != opts.To && (opts.From == "" || r.Name == opts.From) {
-			places[r.Name] = open.Repositories[r.Name]
+			candidates[r.Name] = open.Repositories[r.Name]
 		}
 	}
-	if len(places) == 0 {
+	if len(candidates) == 0 {
 		return nil, state.Backup{}, diag.Diagnostic{Severity: diag.Error, Summary: "There is no repository to copy from",
 			Detail: fmt.Sprintf("The configuration has only repository %q, and -to names it.", opts.To),
 			Remedy: fmt.Sprintf("add a block for the repository to copy from. "+
 				"To copy out of repository %q, use -to-url URL instead of -to", opts.To)}
 	}
-	open.Repositories = places
+	open.Repositories = candidates
 	return open.FindWhole(ctx, id, func(b *state.Backup) bool { return b.Problem == nil })
 }
 
 // copyWithLock copies a backup between two repositories while it holds the lock for the target.
-func (s *Commands) copied(ctx context.Context, to, from *repository.Repository, b state.Backup) (done copiedBackup, err error) {
-	done = copiedBackup{ID: b.ID, From: from.Name(), To: to.Name(), URL: to.URL()}
+func (s *Commands) copyWithLock(
+	ctx context.Context, to, from *repository.Repository, b state.Backup,
+) (result copiedBackup, err error) {
+	result = copiedBackup{ID: b.ID, From: from.Name(), To: to.Name(), URL: to.URL()}
 	if there, err := to.Get(ctx, b.ID); err == nil {
-		done.There = there.Problem == nil
+		result.AlreadyExisted = there.Problem == nil
 	}
-	err = s.underLock(ctx, to, "backup copy "+b.ID, func(ctx context.Context) error {
-		told := ""
+	err = s.withRepositoryLock(ctx, to, "backup copy "+b.ID, func(ctx context.Context) error {
+		lastShown := ""
 		copied, err := to.Copy(ctx, from, b.ID, func(p repository.CopyProgress) {
-			if p.Object != told && !s.JSON {
-				told = p.Object
+			if p.Object != lastShown && !s.JSON {
+				lastShown = p.Object
 				fmt.Fprintf(s.Err, "Copying %s, %s …\n", p.Object, words.Size(p.Total))
 			}
 		})
 		for _, o := range copied.Stored {
-			done.Objects++
-			done.Bytes += o.Size
-			done.Anew = done.Anew || !slices.Contains(b.Stored, o)
+			result.Objects++
+			result.Bytes += o.Size
+			result.IsReencrypted = result.IsReencrypted || !slices.Contains(b.Stored, o)
 		}
 		return err
 	})
-	return done, err
+	return result, err
 }

@@ -43,7 +43,7 @@ func TestCopyLock(t *testing.T) {
 			}
 			defer to.Close()
 			locks, asked := &fixture.LocksMemory{Refuses: map[string]error{"": tt.refuses}}, false
-			lock, err := copyLock(t.Context(), to, "backup copy", "nothing was copied", func() (apply.ClusterLock, error) {
+			lock, err := lockRepositoryOrCluster(t.Context(), to, "backup copy", "nothing was copied", func() (apply.ClusterLock, error) {
 				asked = true
 				if !tt.answers {
 					return nil, nil

@@ -68,7 +68,7 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 		return o.Change == specdiff.Removed && (slices.Contains(plan.ObjectKinds, o.Kind) || slices.Contains(planning.DataKinds, o.Kind))
 	}) {
 		screen := terminal.ScreenOf(s.Out)
-		screen.CheckAdvice = s.restoreChecker(ctx, inventory)
+		screen.CheckAdvice = s.restoreAdviceRewriter(ctx, inventory)
 		screen.Offer("To restore what is missing: requeen plan -restore=" + ids[0] + " -only=missing" + workspace.AsOfFlag(s.AsOf))
 	}
 	if slices.ContainsFunc(backup.Data, func(d state.BackupData) bool { return d.Kind == state.DataVolume || d.Kind == state.DataDirectory }) {

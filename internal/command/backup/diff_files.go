@@ -22,8 +22,10 @@ func (s *Commands) DiffFiles(ctx context.Context, args []string, source string) 
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
 	if slices.Contains(args, live) {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "Files can't be compared with the running swarm", Detail: "-in compares two backups.",
-			Remedy: "make a backup now, then type latest in place of live: requeen backup run NAME -only=application.NAME"}
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Files can't be compared with the running swarm",
+			Detail: "-in compares two backups.",
+			Remedy: "make a backup now, " +
+				"then type latest in place of live: requeen backup run NAME -only=application.NAME"}
 	}
 	open, err := s.OpenToRead(ctx, s.Repository)
 	if err != nil {
@@ -48,7 +50,7 @@ func (s *Commands) DiffFiles(ctx context.Context, args []string, source string) 
 // fileSpecs returns the full ID of a backup, and a comparable description of each file and folder in one of its
 // sources.
 func fileSpecs(ctx context.Context, o catalog.Catalog, id, source string) (string, []state.Spec, error) {
-	repo, b, err := o.FindHolder(ctx, id, source)
+	repo, b, err := o.FindBackupWithSource(ctx, id, source)
 	if err != nil {
 		return "", nil, err
 	}

@@ -57,12 +57,13 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 	defer stop()
 	switch {
 	case opts.Out == "":
-		return dumpError("-out is missing", "requeen needs a new file for the dump.", "add -out FILE, or -out - for the standard output")
+		return dumpError("-out is missing", "requeen needs a new file for the dump.",
+			"add -out FILE, or -out - for the standard output")
 	case opts.Table != "" && opts.Database == "":
 		return dumpError("-table needs -database", "A server may have several databases.",
 			cmp.Or(opts.splitTableAdvice(), "add -database NAME"))
 	case opts.Out != "-":
-		if err := isNewFile(opts.Out); err != nil {
+		if err := checkFileIsNew(opts.Out); err != nil {
 			return err
 		}
 	}
@@ -80,26 +81,26 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 		return err
 	}
 	if held.db.IsFlawed() {
-		has, _ := held.db.Flaw(held.source.ID())
-		fmt.Fprintf(s.Err, "Warning: backup %s has %s.\n", held.backup, has)
+		flaw, _ := held.db.Flaw(held.source.ID())
+		fmt.Fprintf(s.Err, "Warning: backup %s has %s.\n", held.backupID, flaw)
 	}
 	if held.db.Lacks != "" {
-		fmt.Fprintf(s.Err, "Warning: backup %s has %s without %s.\n", held.backup, held.db.Words(), held.db.Lacks)
+		fmt.Fprintf(s.Err, "Warning: backup %s has %s without %s.\n", held.backupID, held.db.Words(), held.db.Lacks)
 	}
 	write := func(to io.Writer) error {
 		switch { // one case for each form in which a backup stores a database
 		case held.source.Dump != nil:
-			return held.writeDump(ctx, opts, to)
+			return held.writeStoredDump(ctx, opts, to)
 		case database.Named(held.db.Kind).IsDataFile != nil:
 			return held.writeDataFile(ctx, opts, to)
 		default:
-			return s.dumpServer(ctx, opts, held, to)
+			return s.dumpFromServer(ctx, opts, held, to)
 		}
 	}
 	if opts.Out == "-" {
 		err = write(s.Out)
 	} else if err = writeNewFile(opts.Out, write); err == nil {
-		fmt.Fprintf(s.Out, "Wrote %s from backup %s to %s.\n", held.words(), held.backup, opts.Out)
+		fmt.Fprintf(s.Out, "Wrote %s from backup %s to %s.\n", held.describe(), held.backupID, opts.Out)
 	}
 	if err != nil && ctx.Err() != nil {
 		return dumpError("The dump was interrupted", "It is incomplete, so no file was kept.", "run the command again")
@@ -108,26 +109,26 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 }
 
 // storedDatabase is a database in a backup, with the source that contains it.
-type heldDatabase struct {
-	repo   *repository.Repository
-	backup string
-	source state.BackupData
-	db     state.Database
+type storedDatabase struct {
+	repo     *repository.Repository
+	backupID string
+	source   state.BackupData
+	db       state.Database
 }
 
-func (h heldDatabase) open(ctx context.Context, d state.BackupData) (io.ReadCloser, error) {
-	return h.repo.OpenSource(ctx, h.backup, d)
+func (h storedDatabase) openSource(ctx context.Context, d state.BackupData) (io.ReadCloser, error) {
+	return h.repo.OpenSource(ctx, h.backupID, d)
 }
 
 // databasesNamed returns the databases in a backup that match a name, or all databases for "". The label of a dump
 // takes precedence over a service name, and a service name over a source name. A copy that its service has left behind
 // on another node matches only its full name.
-func databasesNamed(b state.Backup, name string) []heldDatabase {
-	var byLabel, byService, bySource []heldDatabase
+func databasesNamed(b state.Backup, name string) []storedDatabase {
+	var byLabel, byService, bySource []storedDatabase
 	sources := catalog.SourcesNamed(&b, name)
 	for i, d := range b.Data {
 		if d.Dump != nil && !d.Missing {
-			held := heldDatabase{backup: b.ID, source: d, db: state.Database{Kind: d.Dump.Kind, Name: d.Name}}
+			held := storedDatabase{backupID: b.ID, source: d, db: state.Database{Kind: d.Dump.Kind, Name: d.Name}}
 			switch strings.TrimPrefix(name, state.DatabasePart+".") {
 			case d.Name:
 				byLabel = append(byLabel, held)
@@ -138,7 +139,7 @@ func databasesNamed(b state.Backup, name string) []heldDatabase {
 			}
 		}
 		for _, db := range d.Databases {
-			held := heldDatabase{backup: b.ID, source: d, db: db}
+			held := storedDatabase{backupID: b.ID, source: d, db: db}
 			isFullName := slices.Contains([]string{d.ID(), d.Name, held.fullName()}, name)
 			switch {
 			case d.Missing, d.IsLeftBehind && name != "" && !isFullName:
@@ -160,11 +161,11 @@ func databasesNamed(b state.Backup, name string) []heldDatabase {
 
 // fullName returns a name that identifies the database even if it shares both its service and its source with another
 // database.
-func (h heldDatabase) fullName() string { return h.source.ID() + ":" + h.db.Kind + ":" + h.db.Name }
+func (h storedDatabase) fullName() string { return h.source.ID() + ":" + h.db.Kind + ":" + h.db.Name }
 
 // shortestUniqueNames returns, for each database in list, the shortest name that matches no other database in the
 // backup.
-func databaseNames(b state.Backup, list []heldDatabase) (names []string) {
+func shortestUniqueNames(b state.Backup, list []storedDatabase) (names []string) {
 	for _, h := range list {
 		choices := []string{h.db.Name, h.source.ID(), h.fullName()}
 		isUnique := func(name string) bool { return len(databasesNamed(b, name)) == 1 }
@@ -175,8 +176,8 @@ func databaseNames(b state.Backup, list []heldDatabase) (names []string) {
 
 // findDatabase returns the single database that matches name in backup id, or an error. The ID "latest" means the
 // newest backup that holds that database.
-func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (heldDatabase, error) {
-	holder := func(name string) (*repository.Repository, state.Backup, error) {
+func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (storedDatabase, error) {
+	findBackupWith := func(name string) (*repository.Repository, state.Backup, error) {
 		return o.FindSource(ctx, id, name, func(b *state.Backup) string {
 			if found := databasesNamed(*b, name); len(found) > 0 {
 				return found[0].source.ID()
@@ -184,18 +185,18 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (held
 			return ""
 		})
 	}
-	repo, b, err := holder(name)
-	var told diag.Diagnostic
-	if id == "latest" && errors.As(err, &told) && told.Code == "" {
+	repo, b, err := findBackupWith(name)
+	var diagnostic diag.Diagnostic
+	if id == "latest" && errors.As(err, &diagnostic) && diagnostic.Code == "" {
 		// No backup holds the database, so find a backup whose databases the error can list.
-		if repo, b, _ = holder(""); repo == nil {
+		if repo, b, _ = findBackupWith(""); repo == nil {
 			repo, b, err = o.FindWhole(ctx, id, catalog.AnyBackup)
 		} else if len(databasesNamed(b, name)) == 0 {
 			err = nil
 		}
 	}
 	if err != nil {
-		return heldDatabase{}, err
+		return storedDatabase{}, err
 	}
 	found, all := databasesNamed(b, name), databasesNamed(b, "")
 	stopped := stoppedSourcesNamed(b, name)
@@ -206,19 +207,20 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (held
 		if id == "latest" {
 			remedy = "start the server, then make a new backup: requeen apply -backup"
 		}
-		return heldDatabase{}, dumpError("The database server was stopped when backup "+b.ID+" was made",
+		return storedDatabase{}, dumpError("The database server was stopped when backup "+b.ID+" was made",
 			"The files in "+words.Some(stopped)+" can be restored, but the backup does not record how to start "+
 				"their server for a dump.", remedy)
 	case len(all) == 0:
-		return heldDatabase{}, dumpError("Backup "+b.ID+" holds no database that requeen has recognised",
+		return storedDatabase{}, dumpError("Backup "+b.ID+" holds no database that requeen has recognised",
 			"requeen recognises only running databases in the data that applications {} finds.",
 			"to see what the backup holds: requeen backup show "+b.ID)
 	case len(found) == 0:
-		names := databaseNames(b, all)
-		return heldDatabase{}, dumpError(fmt.Sprintf("Backup %s holds no database %q", b.ID, name), "It holds "+words.List(names)+".", words.DidYouMean(name, names, "name one of them"))
+		names := shortestUniqueNames(b, all)
+		return storedDatabase{}, dumpError(fmt.Sprintf("Backup %s holds no database %q", b.ID, name),
+			"It holds "+words.List(names)+".", words.DidYouMean(name, names, "name one of them"))
 	case len(found) > 1:
-		return heldDatabase{}, dumpError("More than one database in backup "+b.ID+" matches that name",
-			"They are "+words.List(databaseNames(b, found))+".",
+		return storedDatabase{}, dumpError("More than one database in backup "+b.ID+" matches that name",
+			"They are "+words.List(shortestUniqueNames(b, found))+".",
 			"name one of them: requeen backup dump "+b.ID+" DATABASE -out FILE")
 	}
 	found[0].repo = repo
@@ -228,7 +230,7 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (held
 // stoppedSourcesNamed returns the IDs of the sources that match name and contain a database whose server was stopped
 // during the backup.
 func stoppedSourcesNamed(b state.Backup, name string) []string {
-	stopped := drill.StoppedDatabases(b)
+	stopped := drill.StoppedDatabaseSources(b)
 	server, sources := strings.TrimPrefix(name, state.DatabasePart+"."), catalog.SourcesNamed(&b, name)
 	if name == "" || slices.Contains(b.StoppedServers, server) {
 		return stopped
@@ -241,15 +243,15 @@ func stoppedSourcesNamed(b state.Backup, name string) []string {
 
 // filesCommand returns the backup files command that extracts the named files from the database's source, or all files
 // if no names are given.
-func (h heldDatabase) filesCommand(names ...string) string {
-	command := []string{"requeen backup files", h.backup, words.Argument(h.source.ID())}
+func (h storedDatabase) filesCommand(names ...string) string {
+	command := []string{"requeen backup files", h.backupID, words.Argument(h.source.ID())}
 	for _, name := range names {
 		command = append(command, words.Argument(name))
 	}
 	return strings.Join(command, " ") + " -out DIR"
 }
 
-func (h heldDatabase) words() string {
+func (h storedDatabase) describe() string {
 	if h.source.Dump != nil {
 		return h.source.ID()
 	}
@@ -257,12 +259,12 @@ func (h heldDatabase) words() string {
 }
 
 // writeStoredDump writes the stored output of a database block's dump command, unchanged.
-func (h heldDatabase) writeDump(ctx context.Context, opts DumpOptions, to io.Writer) error {
+func (h storedDatabase) writeStoredDump(ctx context.Context, opts DumpOptions, to io.Writer) error {
 	if opts.Database != "" {
-		return dumpError("-database and -table do not apply to "+h.words(), "Its dump is written as it is.",
+		return dumpError("-database and -table do not apply to "+h.describe(), "Its dump is written as it is.",
 			"remove those flags")
 	}
-	archive, err := h.open(ctx, h.source)
+	archive, err := h.openSource(ctx, h.source)
 	if err != nil {
 		return err
 	}
@@ -270,13 +272,13 @@ func (h heldDatabase) writeDump(ctx context.Context, opts DumpOptions, to io.Wri
 }
 
 // writeDataFile writes the single file that contains all data of a SQLite, Redis or Valkey database.
-func (h heldDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to io.Writer) error {
+func (h storedDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to io.Writer) error {
 	if opts.Database != "" {
 		return dumpError("-database and -table do not apply to "+h.db.Words(), "Its data file is written as it is.",
 			"remove those flags")
 	}
 	read := func(use func(io.Reader) error) error {
-		archive, err := h.open(ctx, h.source)
+		archive, err := h.openSource(ctx, h.source)
 		if err != nil {
 			return err
 		}
@@ -302,55 +304,55 @@ func (h heldDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to io
 }
 
 // dumpFromServer starts a temporary database server from the backup, and dumps it with the server's own tools.
-func (s *Commands) dumpServer(ctx context.Context, opts DumpOptions, h heldDatabase, to io.Writer) error {
+func (s *Commands) dumpFromServer(ctx context.Context, opts DumpOptions, h storedDatabase, to io.Writer) error {
 	err := s.Open()
 	if err != nil {
 		return err
 	}
 	node := cmp.Or(opts.On, h.source.Node)
-	out := &watchedWriter{to: to}
-	fmt.Fprintf(s.Err, "Starting %s from backup %s on %s …\n", h.db.Words(), h.backup, node)
-	stored := trial.DatabaseCopy{Source: h.source, Database: h.db, Open: h.open, Nodes: []string{node}}
+	out := &errorRecordingWriter{target: to}
+	fmt.Fprintf(s.Err, "Starting %s from backup %s on %s …\n", h.db.Words(), h.backupID, node)
+	stored := trial.DatabaseCopy{Source: h.source, Database: h.db, Open: h.openSource, Nodes: []string{node}}
 	err = effects.New(s.Effects()).Drills.DumpDatabase(ctx, stored, opts.Database, opts.Table, out)
 	summary := h.db.Words() + " could not be dumped"
-	files := "extract its files: " + h.filesCommand()
+	remedy := "extract its files: " + h.filesCommand()
 	var failure *trial.CopyFailure
-	var unread *repoerr.Error
+	var repoErr *repoerr.Error
 	switch {
-	case err == nil || errors.As(err, &unread):
+	case err == nil || errors.As(err, &repoErr):
 		return err
 	case out.err != nil:
-		return notWritten(out.err)
+		return dumpWriteError(out.err)
 	case errors.Is(err, trial.ErrNoImage):
 		return dumpError(summary, fmt.Sprintf("Node %v. The image is %s.", err, h.db.Image),
-			"use -on NODE to choose a node that has the image, or "+files)
+			"use -on NODE to choose a node that has the image, or "+remedy)
 	case !errors.As(err, &failure):
 		return dumpError(summary, err.Error()+".", "try again, or use -on NODE to choose another node that has the image")
 	case opts.Database != "" && !failure.Untried:
-		files = cmp.Or(opts.splitTableAdvice(), "check the names in -database and -table, or "+files)
+		remedy = cmp.Or(opts.splitTableAdvice(), "check the names in -database and -table, or "+remedy)
 	}
-	return dumpError(summary, words.Sentence(diag.Hide(failure.Said)), files)
+	return dumpError(summary, words.Sentence(diag.Hide(failure.Said)), remedy)
 }
 
 // errorRecordingWriter remembers the error of its last write, so that a local write error is not mistaken for a failure
 // on the node.
-type watchedWriter struct {
-	to  io.Writer
-	err error
+type errorRecordingWriter struct {
+	target io.Writer
+	err    error
 }
 
-func (w *watchedWriter) Write(p []byte) (n int, err error) {
-	n, w.err = w.to.Write(p)
+func (w *errorRecordingWriter) Write(p []byte) (n int, err error) {
+	n, w.err = w.target.Write(p)
 	return n, w.err
 }
 
-func notWritten(err error) error {
+func dumpWriteError(err error) error {
 	return dumpError("The dump can't be written", words.Sentence(err.Error()),
 		"choose a writable location with enough free space for -out")
 }
 
 // checkFileIsNew returns an error if the file already exists.
-func isNewFile(name string) error {
+func checkFileIsNew(name string) error {
 	if _, err := os.Lstat(name); err != nil {
 		return nil //nolint:nilerr // the attempt to write the file reports any other problem //
 	}
@@ -363,23 +365,23 @@ func isNewFile(name string) error {
 func writeNewFile(name string, write func(io.Writer) error) error {
 	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".incomplete-*")
 	if err != nil {
-		return notWritten(fmt.Errorf("can't create a file in %s: %w", filepath.Dir(name), errors.Unwrap(err)))
+		return dumpWriteError(fmt.Errorf("can't create a file in %s: %w", filepath.Dir(name), errors.Unwrap(err)))
 	}
 	defer func() { _, _ = file.Close(), os.Remove(file.Name()) }()
 	if err := write(file); err != nil {
 		return err
 	}
 	if err := cmp.Or(file.Sync(), file.Close()); err != nil {
-		return notWritten(err)
+		return dumpWriteError(err)
 	}
 	if os.Link(file.Name(), name) == nil {
 		return atomicfile.SyncName(name)
 	}
-	if err := isNewFile(name); err != nil {
+	if err := checkFileIsNew(name); err != nil {
 		return err
 	}
 	if err := os.Rename(file.Name(), name); err != nil { // the file system does not support hard links
-		return notWritten(err)
+		return dumpWriteError(err)
 	}
 	return atomicfile.SyncName(name)
 }

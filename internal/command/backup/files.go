@@ -34,7 +34,7 @@ func (s *Commands) GetFiles(ctx context.Context, id, source string, paths []stri
 	if err != nil {
 		return err
 	}
-	repo, b, err := open.FindHolder(ctx, id, source)
+	repo, b, err := open.FindBackupWithSource(ctx, id, source)
 	if err != nil {
 		return err
 	}

@@ -48,37 +48,37 @@ func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
 	if err != nil {
 		return err
 	}
-	backups, err := searched(ctx, open, nameMatcher(name))
+	backups, err := listSearchableBackups(ctx, open, nameMatcher(name))
 	if err != nil {
 		return err
 	}
-	if err := checkSource(backups, opts.Source); err != nil {
+	if err := checkSourceExists(backups, opts.Source); err != nil {
 		return err
 	}
-	f := &fileSearch{opts: opts, dir: dir, versions: map[view.Version]*view.FoundFile{}}
-	lastSaid := s.Now()
+	f := &fileSearch{opts: opts, dirSuffix: dir, versions: map[view.Version]*view.FoundFile{}}
+	lastProgress := s.Now()
 	for i := range backups {
-		if s.Now().Sub(lastSaid) >= findProgress {
-			lastSaid = s.Now()
+		if s.Now().Sub(lastProgress) >= searchProgressInterval {
+			lastProgress = s.Now()
 			_, _ = fmt.Fprintf(s.Err, "Searched %d of %d backups …\n", i, len(backups))
 		}
-		f.searchIn(ctx, &backups[i])
+		f.searchBackup(ctx, &backups[i])
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
-	if len(f.skipped) > 0 {
+	if len(f.skippedSources) > 0 {
 		_, _ = fmt.Fprintf(s.Err, "These sources were not searched, because they are stored as streams: %s. "+
-			"To search one, add: -in %s\n", words.Few(f.skipped, 5), words.Argument(f.skipped[0]))
+			"To search one, add: -in %s\n", words.Few(f.skippedSources, 5), words.Argument(f.skippedSources[0]))
 	}
 	screen := s.Screen(s.Out)
-	screen.CheckAdvice = s.restoreChecker(ctx, nil)
-	screen.FoundFiles(f.sorted(), opts.All, view.Typed(s.Chdir, "apply"+workspace.AsOfFlag(s.AsOf)))
-	return f.result(len(backups))
+	screen.CheckAdvice = s.restoreAdviceRewriter(ctx, nil)
+	screen.FoundFiles(f.sortedVersions(), opts.All, view.Typed(s.Chdir, "apply"+workspace.AsOfFlag(s.AsOf)))
+	return f.resultError(len(backups))
 }
 
 // searchProgressInterval is how often a long search prints its progress.
-const findProgress = 5 * time.Second
+const searchProgressInterval = 5 * time.Second
 
 // nameMatcher returns a function that reports whether a file name contains text, ignoring case. text must be in lower
 // case. If text contains *, it is a pattern that must match the whole name.
@@ -95,7 +95,7 @@ func nameMatcher(text string) func(name string) bool {
 
 // listSearchableBackups returns every backup once, oldest first. Each comes from the first repository that has an
 // intact copy, if any does. accepts selects the file names that a search will match.
-func searched(ctx context.Context, o catalog.Catalog, accepts func(string) bool) ([]searchedBackup, error) {
+func listSearchableBackups(ctx context.Context, o catalog.Catalog, accepts func(string) bool) ([]searchedBackup, error) {
 	byID := map[string]searchedBackup{}
 	for _, repo := range o.All() {
 		list, err := repo.List(ctx)
@@ -116,7 +116,7 @@ func searched(ctx context.Context, o catalog.Catalog, accepts func(string) bool)
 
 // checkSourceExists returns an error if no backup contains the source that -in names. It returns nil if a backup can't
 // be read, since that backup may contain the source.
-func checkSource(backups []searchedBackup, name string) error {
+func checkSourceExists(backups []searchedBackup, name string) error {
 	var ids []string
 	for _, b := range backups {
 		if b.Problem != nil || len(catalog.SourcesNamed(&b.Backup, name)) > 0 {
@@ -127,28 +127,28 @@ func checkSource(backups []searchedBackup, name string) error {
 	if name == "" {
 		return nil
 	}
-	return noSource(name, lists.Set(ids))
+	return unknownSourceError(name, lists.Set(ids))
 }
 
-func noSource(name string, ids []string) error {
+func unknownSourceError(name string, ids []string) error {
 	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("No backup holds %q", name),
 		Remedy: words.DidYouMean(name, ids, "to see the sources: requeen backup show latest -all")}
 }
 
 // fileSearch collects the results of a search for files across backups.
 type fileSearch struct {
-	opts     FindOptions
-	dir      string // the lower-case suffix that a match's directory must have
-	versions map[view.Version]*view.FoundFile
-	searched int      // the number of sources searched, summed over all backups
-	skipped  []string // the IDs of the sources that were skipped because they are streams
-	unread   []string // the IDs of the backups that could not be searched
-	failure  error    // the first error of the search
+	opts           FindOptions
+	dirSuffix      string // the lower-case suffix that a match's directory must have
+	versions       map[view.Version]*view.FoundFile
+	sourceCount    int      // the number of sources searched, summed over all backups
+	skippedSources []string // the IDs of the sources that were skipped because they are streams
+	failedBackups  []string // the IDs of the backups that could not be searched
+	firstErr       error    // the first error of the search
 }
 
-func (f *fileSearch) searchIn(ctx context.Context, b *searchedBackup) {
+func (f *fileSearch) searchBackup(ctx context.Context, b *searchedBackup) {
 	if b.Problem != nil {
-		f.fail(b.ID, diag.Diagnostic{Summary: b.Problem.Text})
+		f.recordFailure(b.ID, diag.Diagnostic{Summary: b.Problem.Text})
 		return
 	}
 	sources := lists.Map(b.Data, func(d state.BackupData) *state.BackupData { return &d })
@@ -162,29 +162,29 @@ func (f *fileSearch) searchIn(ctx context.Context, b *searchedBackup) {
 		}
 		// A stream, such as a database's own copy, has no index: finding its file names means reading all of it.
 		if b.SnapshotOf(*d).Stream && f.opts.Source == "" {
-			f.skipped = lists.AppendNew(f.skipped, d.ID())
+			f.skippedSources = lists.AppendNew(f.skippedSources, d.ID())
 			continue
 		}
 		matches, err := b.search.In(ctx, &b.Backup, *d)
-		f.searched++
+		f.sourceCount++
 		if err != nil {
-			f.fail(b.ID, err)
+			f.recordFailure(b.ID, err)
 		}
 		for _, m := range matches {
-			f.add(b.ID, d, m)
+			f.addMatch(b.ID, d, m)
 		}
 	}
 }
 
-func (f *fileSearch) fail(backup string, err error) {
-	f.unread = lists.AppendNew(f.unread, backup)
-	if f.failure == nil {
-		f.failure = err
+func (f *fileSearch) recordFailure(backup string, err error) {
+	f.failedBackups = lists.AppendNew(f.failedBackups, backup)
+	if f.firstErr == nil {
+		f.firstErr = err
 	}
 }
 
-func (f *fileSearch) add(backup string, d *state.BackupData, m repository.Match) {
-	if dir, _ := path.Split(strings.ToLower(m.Path)); !strings.HasSuffix(dir, f.dir) {
+func (f *fileSearch) addMatch(backup string, d *state.BackupData, m repository.Match) {
+	if dir, _ := path.Split(strings.ToLower(m.Path)); !strings.HasSuffix(dir, f.dirSuffix) {
 		return
 	}
 	v := view.Version{Source: d.ID(), IsSource: d.File, Path: m.Path, IsDirectory: m.IsDirectory}
@@ -199,7 +199,7 @@ func (f *fileSearch) add(backup string, d *state.BackupData, m repository.Match)
 }
 
 // sortedVersions returns the versions that were found, grouped by file, with the oldest version first.
-func (f *fileSearch) sorted() []view.FoundFile {
+func (f *fileSearch) sortedVersions() []view.FoundFile {
 	found := slices.Collect(maps.Values(f.versions))
 	list := lists.Map(found, func(file *view.FoundFile) view.FoundFile { return *file })
 	slices.SortFunc(list, func(a, b view.FoundFile) int {
@@ -210,20 +210,20 @@ func (f *fileSearch) sorted() []view.FoundFile {
 
 // resultError returns an error if a backup could not be searched or nothing was found, and otherwise nil. backups is
 // the number of backups in the search.
-func (f *fileSearch) result(backups int) error {
+func (f *fileSearch) resultError(backups int) error {
 	d := diag.Diagnostic{Severity: diag.Error}
 	switch {
-	case f.failure != nil:
-		d.Summary = words.Count(len(f.unread), "backup", "backups") + " could not be searched"
-		d.Remedy = "to see what is wrong: requeen backup verify " + f.unread[0]
-		d.Detail = fmt.Sprintf("The file may also be in %s.", words.Some(f.unread))
-		if ds := terminal.Explain(f.failure); len(ds) > 0 {
+	case f.firstErr != nil:
+		d.Summary = words.Count(len(f.failedBackups), "backup", "backups") + " could not be searched"
+		d.Remedy = "to see what is wrong: requeen backup verify " + f.failedBackups[0]
+		d.Detail = fmt.Sprintf("The file may also be in %s.", words.Some(f.failedBackups))
+		if ds := terminal.Explain(f.firstErr); len(ds) > 0 {
 			d.Code = ds[0].Code
 			d.Detail = strings.TrimSpace(d.Detail + " " + words.Sentence(ds[0].Summary) + " " + ds[0].Detail)
 			d.Remedy = cmp.Or(ds[0].Remedy, d.Remedy)
 		}
-	case f.searched == 0 && f.opts.Source != "":
-		return noSource(f.opts.Source, nil)
+	case f.sourceCount == 0 && f.opts.Source != "":
+		return unknownSourceError(f.opts.Source, nil)
 	case len(f.versions) == 0:
 		d.Summary = fmt.Sprintf("No file name matches %q", f.opts.Text)
 		d.Detail = words.Count(backups, "backup was", "backups were") + " searched."

@@ -55,7 +55,7 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 			Detail: "Safety copies and imported backups contain only the swarm directory.", Remedy: "use another backup. To list them: requeen backup list"}
 	}
 	if open.Config.Cluster.ID == "" && !state.NamesBackup(id, b.ID) {
-		if err := refuseSeveralSwarms(ctx, repo); err != nil {
+		if err := checkSingleSwarm(ctx, repo); err != nil {
 			return err
 		}
 	}

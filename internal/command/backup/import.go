@@ -144,7 +144,7 @@ func (s *Commands) stored(ctx context.Context, p contents.Proved) (done imported
 	done.Repository = repo.Name()
 	b := &p.Manifest
 	b.ToolVersion, b.Node = s.Version, nodeOf(s.Config(), *b)
-	err = s.underLock(ctx, repo, "backup import", func(ctx context.Context) error {
+	err = s.withRepositoryLock(ctx, repo, "backup import", func(ctx context.Context) error {
 		list, err := repo.List(ctx)
 		if err != nil {
 			return err

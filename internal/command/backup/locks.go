@@ -19,55 +19,63 @@ import (
 // lockRepositoryOrCluster acquires the lock of the repository that is about to be changed. If its storage does not
 // support locks, it acquires the cluster's lock instead, which excludes every other run of this cluster. consequence is
 // a clause for the error, such as "nothing was copied".
-func copyLock(ctx context.Context, to *repository.Repository, run, undone string, cluster clusterLocker) (apply.Lock, error) {
+func lockRepositoryOrCluster(
+	ctx context.Context, to *repository.Repository, run, consequence string, cluster clusterLocker,
+) (apply.Lock, error) {
 	own, refused := to.Lock().Acquire(ctx, lock.Options{Run: run, FindDead: true})
 	if !errors.Is(refused, repoerr.ErrNoConditionalWrites) {
 		return own, refused
 	}
-	return lockInstead(fmt.Sprintf("The storage of %s does not support locks", to.URL()), undone, cluster)
+	return lockClusterInstead(fmt.Sprintf("The storage of %s does not support locks", to.URL()), consequence, cluster)
 }
 
 // lockClusterInstead acquires the cluster's lock in place of a repository's lock. reason and consequence are clauses
 // for the error: why the repository can't be locked, and what the failure means for the command.
-func lockInstead(why, undone string, cluster clusterLocker) (lock apply.Lock, err error) {
+func lockClusterInstead(reason, consequence string, cluster clusterLocker) (lock apply.Lock, err error) {
 	held, err := cluster()
 	var other *apply.HeldError
 	switch {
 	case held != nil:
 		return held, nil
 	case errors.As(err, &other):
-		return nil, locking.ExplainHeld(err, why+", so "+undone, "wait until the other run ends")
+		return nil, locking.ExplainHeld(err, reason+", so "+consequence, "wait until the other run ends")
 	case err != nil && !errors.Is(err, apply.ErrNoManager):
 		return nil, err
 	}
-	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoClusterLock, Summary: "requeen can't get a lock for the copy",
-		Detail: why + ", and no manager answers to provide one. " + words.Capital(undone) + ".",
-		Remedy: "make sure that a manager answers (requeen status), then copy again. Or copy into a directory, which needs no manager: -to-url file:///PATH"}
+	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoClusterLock,
+		Summary: "requeen can't get a lock for the copy",
+		Detail:  reason + ", and no manager answers to provide one. " + words.Capital(consequence) + ".",
+		Remedy: "make sure that a manager answers (requeen status), then copy again. " +
+			"Or copy into a directory, which needs no manager: -to-url file:///PATH"}
 }
 
 // withRepositoryLock calls store while no other run can change the repository. The context of store is cancelled if the
 // lock is lost.
-func (s *Commands) underLock(ctx context.Context, to *repository.Repository, run string, store func(context.Context) error) error {
-	return s.under(ctx, func() (apply.Lock, error) {
-		return copyLock(ctx, to, run, "nothing was copied", s.clusterLocker(ctx, run))
+func (s *Commands) withRepositoryLock(
+	ctx context.Context, to *repository.Repository, run string, store func(context.Context) error,
+) error {
+	return s.withLock(ctx, func() (apply.Lock, error) {
+		return lockRepositoryOrCluster(ctx, to, run, "nothing was copied", s.newClusterLocker(ctx, run))
 	}, store)
 }
 
 // withLock calls do while it holds the lock that acquire returns, and waits if another run has that lock. The context
 // of do is cancelled if the lock is lost.
-func (s *Commands) under(ctx context.Context, take func() (apply.Lock, error), do func(context.Context) error) (err error) {
+func (s *Commands) withLock(
+	ctx context.Context, acquire func() (apply.Lock, error), do func(context.Context) error,
+) (err error) {
 	var lock apply.Lock
 	err = locking.NewWaiter(s.Workspace, s.planner.Interrupts).Retry(ctx, func() (err error) {
-		lock, err = take()
+		lock, err = acquire()
 		return err
 	})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Release(context.WithoutCancel(ctx))) }()
-	call, cancel := locking.WhileHeld(ctx, lock)
+	lockedCtx, cancel := locking.WhileHeld(ctx, lock)
 	defer cancel()
-	if err := do(call); err != nil {
+	if err := do(lockedCtx); err != nil {
 		return errors.Join(err, lock.Check(ctx))
 	}
 	return nil
@@ -76,7 +84,7 @@ func (s *Commands) under(ctx context.Context, take func() (apply.Lock, error), d
 // clusterLocker acquires the cluster's lock. It returns a nil lock if no manager answers.
 type clusterLocker func() (apply.ClusterLock, error)
 
-func (s *Commands) clusterLocker(ctx context.Context, run string) clusterLocker {
+func (s *Commands) newClusterLocker(ctx context.Context, run string) clusterLocker {
 	return func() (apply.ClusterLock, error) {
 		if err := s.Open(); err != nil {
 			return nil, err

@@ -32,7 +32,9 @@ func (s *Commands) Unpin(ctx context.Context, id string) error {
 
 // changePin calls change for each repository, and prints the repositories in which the backup is now in newState
 // ("pinned" or "not pinned"). It continues after a repository fails.
-func (s *Commands) changePin(ctx context.Context, id, is string, change func(context.Context, *repository.Repository, string) error) error {
+func (s *Commands) changePin(
+	ctx context.Context, id, newState string, change func(context.Context, *repository.Repository, string) error,
+) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
 	open, err := s.OpenRepositories(ctx, s.Repository, "")
@@ -43,7 +45,7 @@ func (s *Commands) changePin(ctx context.Context, id, is string, change func(con
 	if err != nil {
 		return err
 	}
-	if is == "pinned" && !canBeRestored(&b) {
+	if newState == "pinned" && !canBeRestored(&b) {
 		fmt.Fprintf(s.Err, "Warning: backup %s is not known to be restorable. To check it: requeen backup verify %s\n",
 			b.ID, b.ID)
 	}
@@ -59,7 +61,7 @@ func (s *Commands) changePin(ctx context.Context, id, is string, change func(con
 		}
 	}
 	if len(names) > 0 {
-		fmt.Fprintf(s.Out, "Backup %s is %s in %s.\n", b.ID, is, describeRepositories(names))
+		fmt.Fprintf(s.Out, "Backup %s is %s in %s.\n", b.ID, newState, describeRepositories(names))
 	}
 	return errors.Join(failures...)
 }

@@ -72,9 +72,9 @@ func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) e
 // room for a lock, and is where people remove backups: the cluster's stands in.
 func removeLock(ctx context.Context, from *repository.Repository, run string, cluster clusterLocker) (lock apply.Lock, full bool, err error) {
 	const undone = "nothing was removed from it"
-	lock, err = copyLock(ctx, from, run, undone, cluster)
+	lock, err = lockRepositoryOrCluster(ctx, from, run, undone, cluster)
 	if full = errors.Is(err, repoerr.ErrNoSpace); full {
-		lock, err = lockInstead(fmt.Sprintf("There is no free space for a lock in %s", from.URL()), undone, cluster)
+		lock, err = lockClusterInstead(fmt.Sprintf("There is no free space for a lock in %s", from.URL()), undone, cluster)
 	}
 	return lock, full, notRemoved(err, full)
 }
@@ -83,15 +83,15 @@ func removeLock(ctx context.Context, from *repository.Repository, run string, cl
 func (s *Commands) removeFrom(ctx context.Context, r *removal, repo *repository.Repository) error {
 	id, full := r.backup.ID, false
 	run := "backup remove " + id
-	return s.under(ctx, func() (lock apply.Lock, err error) {
-		lock, full, err = removeLock(ctx, repo, run, s.clusterLocker(ctx, run))
+	return s.withLock(ctx, func() (lock apply.Lock, err error) {
+		lock, full, err = removeLock(ctx, repo, run, s.newClusterLocker(ctx, run))
 		return lock, err
 	}, func(ctx context.Context) error {
 		if err := r.check(ctx); err != nil { // another run may have removed the one that was to stay
 			return err
 		}
 		if full {
-			err := s.removeWithoutRoom(ctx, repo, &r.backup, lock.Options{Run: run, FindDead: true})
+			err := s.removeFromFullRepository(ctx, repo, &r.backup, lock.Options{Run: run, FindDead: true})
 			repo.NoteRemoval(ctx, id, state.AbsenceRemoved, err)
 			return err
 		}

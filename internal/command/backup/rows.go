@@ -30,11 +30,11 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 	if err != nil {
 		return err
 	}
-	backups, err := searched(ctx, open, nil)
+	backups, err := listSearchableBackups(ctx, open, nil)
 	if err != nil {
 		return err
 	}
-	if err := checkSource(backups, opts.Source); err != nil {
+	if err := checkSourceExists(backups, opts.Source); err != nil {
 		return err
 	}
 	search := rowSearch{opts: opts}
@@ -48,21 +48,23 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 			unread = append(unread, b.ID)
 			err = cmp.Or(err, failure)
 		} else {
-			search.add(&named)
+			search.addBackup(&named)
 		}
 	}
 	if len(unread) > 0 {
-		_, _ = fmt.Fprintf(s.Err, "These backups are damaged or can't be decrypted, and are left out: %s\n", words.Some(unread))
+		_, _ = fmt.Fprintf(s.Err, "These backups are damaged or can't be decrypted, and are left out: %s\n",
+			words.Some(unread))
 	}
 	if len(search.tables) == 0 {
 		return cmp.Or[error](err,
 			diag.Diagnostic{Severity: diag.Error, Summary: "No backup has row counts for such a table",
-				Remedy: words.DidYouMean(opts.Text, lists.Set(search.others), "to see the tables: requeen backup show latest -all")})
+				Remedy: words.DidYouMean(opts.Text, lists.Set(search.unmatchedNames),
+					"to see the tables: requeen backup show latest -all")})
 	}
 	screen := s.Screen(s.Out)
-	shown := search.sorted()
+	shown := search.historiesToShow()
 	screen.All = opts.All
-	screen.CheckAdvice = s.restoreChecker(ctx, nil)
+	screen.CheckAdvice = s.restoreAdviceRewriter(ctx, nil)
 	if len(shown) == 0 {
 		_, _ = fmt.Fprintln(s.Out, "The row counts show no table that has lost most of its rows. "+
 			"To see the counts of one table: requeen backup rows TABLE")
@@ -90,12 +92,12 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 
 // rowSearch collects the history of each matching table's row count. Backups must be added oldest first.
 type rowSearch struct {
-	opts   FindOptions
-	tables []*view.TableHistory
-	others []string // the names of the tables that do not match the search
+	opts           FindOptions
+	tables         []*view.TableHistory
+	unmatchedNames []string // the names of the tables that do not match the search
 }
 
-func (r *rowSearch) add(b *state.Backup) {
+func (r *rowSearch) addBackup(b *state.Backup) {
 	for i := range b.Data {
 		if d := &b.Data[i]; r.opts.Source == "" || slices.Contains(catalog.SourcesNamed(b, r.opts.Source), d) {
 			for n := range d.Contents {
@@ -123,12 +125,13 @@ func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Con
 			last.Last = backup
 			last.Backups++
 		} else {
-			h.Spans = append(h.Spans, view.RowSpan{Table: t, IsGone: isGone, IsRenamed: isRenamed, First: backup, Last: backup, Backups: 1})
+			h.Spans = append(h.Spans, view.RowSpan{Table: t, IsGone: isGone, IsRenamed: isRenamed, First: backup,
+				Last: backup, Backups: 1})
 		}
 	}
 	for _, t := range c.Tables {
-		if !namesTable(r.opts.Text, t.Name) {
-			r.others = append(r.others, t.Name)
+		if !matchesTableName(r.opts.Text, t.Name) {
+			r.unmatchedNames = append(r.unmatchedNames, t.Name)
 		} else if !isKnown[t.Mark] {
 			r.tables = append(r.tables, &view.TableHistory{Source: source, Database: *c,
 				Spans: []view.RowSpan{{Table: t, First: backup, Last: backup, Backups: 1}}})
@@ -147,7 +150,7 @@ func looksRenamed(last view.RowSpan, mark string, before, after state.Contents) 
 
 // matchesTableName reports whether text is the table's name, with or without its database prefix. An empty text matches
 // every table.
-func namesTable(text, name string) bool {
+func matchesTableName(text, name string) bool {
 	rest, fits := strings.CutSuffix("."+strings.ToLower(name), strings.ToLower(text))
 	followsSeparator := strings.TrimRight(rest, ".:/") != rest
 	return text == "" || fits && followsSeparator
@@ -155,21 +158,21 @@ func namesTable(text, name string) bool {
 
 // historiesToShow returns the matching histories or, if no table was named, those with an unrepaired loss. They are
 // sorted by the time of the loss and then by its size, so the latest and largest loss comes last.
-func (r *rowSearch) sorted() []*view.TableHistory {
+func (r *rowSearch) historiesToShow() []*view.TableHistory {
 	losses := map[*view.TableHistory]view.RowSpan{}
 	list := lists.Filter(r.tables, func(h *view.TableHistory) bool {
 		before, after, isBack := h.Loss()
 		if before != nil {
 			losses[h] = *before
 		}
-		alone := func(s *view.RowSpan) state.Contents {
+		asContents := func(s *view.RowSpan) state.Contents {
 			return state.NewContents(h.Database.Kind, h.Database.Name, []state.Table{s.Table})
 		}
 		if r.opts.Text != "" {
 			return true
 		}
 		isStillLost := before != nil && !isBack
-		return isStillLost && len(verdict.Drops(alone(before), alone(after))) > 0
+		return isStillLost && len(verdict.Drops(asContents(before), asContents(after))) > 0
 	})
 	slices.SortStableFunc(list, func(a, b *view.TableHistory) int {
 		return cmp.Or(cmp.Compare(losses[a].Last, losses[b].Last), cmp.Compare(losses[a].Rows, losses[b].Rows))
@@ -185,8 +188,8 @@ func hasRowCounts(b *state.Backup, h *view.TableHistory) bool {
 // withChangedRows returns list with an added entry for each table whose row count differs between two backups.
 func withChangedRows(list []specdiff.Object, first, second *state.Backup) []specdiff.Object {
 	search := rowSearch{}
-	search.add(first)
-	search.add(second)
+	search.addBackup(first)
+	search.addBackup(second)
 	for _, h := range search.tables {
 		was, now := h.Spans[0], h.Spans[len(h.Spans)-1]
 		change := specdiff.Changed
@@ -199,7 +202,8 @@ func withChangedRows(list []specdiff.Object, first, second *state.Backup) []spec
 		case was == now, was.Estimated && now.Estimated && now.Rows < was.Rows: // statistics may have been reset
 			continue
 		}
-		list = append(list, specdiff.Object{Kind: "table", Name: was.Name + " in " + h.Source, ID: was.Mark, Change: change, Fields: []specdiff.Field{rows}})
+		list = append(list, specdiff.Object{Kind: "table", Name: was.Name + " in " + h.Source, ID: was.Mark,
+			Change: change, Fields: []specdiff.Field{rows}})
 	}
 	slices.SortStableFunc(list, func(a, b specdiff.Object) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))

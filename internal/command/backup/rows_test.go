@@ -32,7 +32,7 @@ func TestTheBackupBeforeALossOfRows(t *testing.T) {
 			if count != "x" {
 				d.Contents = []state.Contents{state.NewContents(state.PostgreSQL, "db", tables)}
 			}
-			search.add(&state.Backup{ID: strconv.Itoa(i), Data: []state.BackupData{d}})
+			search.addBackup(&state.Backup{ID: strconv.Itoa(i), Data: []state.BackupData{d}})
 		}
 		got := ""
 		if before, _, _ := search.tables[0].Loss(); before != nil {

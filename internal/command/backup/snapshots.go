@@ -30,7 +30,9 @@ func (s *Commands) pruneSnapshots(ctx context.Context, repo *repository.Reposito
 // removeFromFullRepository removes a backup from a repository that has no space for a lock. The caller must hold the
 // cluster's lock. If the removal frees enough space for the repository's lock, the backup's incremental data is pruned
 // under that lock.
-func (s *Commands) removeWithoutRoom(ctx context.Context, repo *repository.Repository, b *state.Backup, o lock.Options) error {
+func (s *Commands) removeFromFullRepository(
+	ctx context.Context, repo *repository.Repository, b *state.Backup, o lock.Options,
+) error {
 	if err := repo.RemoveWithoutRoom(ctx, b.ID, o); err != nil {
 		return err
 	}
@@ -38,7 +40,7 @@ func (s *Commands) removeWithoutRoom(ctx context.Context, repo *repository.Repos
 		return nil
 	}
 	acquire := func() (apply.Lock, error) { return repo.Lock().Acquire(ctx, o) }
-	err := s.under(ctx, acquire, func(ctx context.Context) error {
+	err := s.withLock(ctx, acquire, func(ctx context.Context) error {
 		s.pruneSnapshots(ctx, repo)
 		return nil
 	})
@@ -52,7 +54,7 @@ func (s *Commands) removeWithoutRoom(ctx context.Context, repo *repository.Repos
 
 // describeSnapshotCheck returns a line that describes what the verification of a source stored in restic has
 // established.
-func snapshotWords(c repository.SnapshotCheck) string {
+func describeSnapshotCheck(c repository.SnapshotCheck) string {
 	if c.Damage != "" {
 		return fmt.Sprintf("%s: all its data was decrypted and is intact, though %s", c.Source, c.Damage)
 	}

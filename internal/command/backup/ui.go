@@ -29,7 +29,8 @@ func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	if !ui.IsLoopback(opts.Listen) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not a loopback address", opts.Listen),
 			Detail: "The page gives access to every file in your backups.",
-			Remedy: "use -listen=127.0.0.1:8642, and on the machine with the browser: ssh -L 8642:127.0.0.1:8642 THIS_MACHINE"}
+			Remedy: "use -listen=127.0.0.1:8642, and on the machine with the browser: " +
+				"ssh -L 8642:127.0.0.1:8642 THIS_MACHINE"}
 	}
 	store, err := s.newUIStore(ctx)
 	if err != nil {
@@ -37,7 +38,8 @@ func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", opts.Listen)
 	if err != nil {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't listen on " + opts.Listen, Detail: err.Error() + ".", Remedy: "name a free port, such as -listen=127.0.0.1:8642"}
+		return diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't listen on " + opts.Listen,
+			Detail: err.Error() + ".", Remedy: "name a free port, such as -listen=127.0.0.1:8642"}
 	}
 	page := ui.NewServer(store)
 	address := listener.Addr().String()
@@ -48,7 +50,8 @@ func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	if !opts.NoBrowser {
 		openBrowser(ctx, "http://"+address+page.Ticket())
 	}
-	server := &http.Server{Handler: page, ReadHeaderTimeout: time.Minute, BaseContext: func(net.Listener) context.Context { return ctx }}
+	server := &http.Server{Handler: page, ReadHeaderTimeout: time.Minute,
+		BaseContext: func(net.Listener) context.Context { return ctx }}
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(listener) }()
 	select {
@@ -57,9 +60,9 @@ func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	}
 	stop()
 	// A running dump needs time to remove its container.
-	patience, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+	shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
-	return errors.Join(err, server.Shutdown(patience))
+	return errors.Join(err, server.Shutdown(shutdownCtx))
 }
 
 // openBrowser opens an address in the browser if there is a desktop. Failures are ignored, because the caller also

@@ -27,27 +27,27 @@ import (
 
 const (
 	// overviewMaxAge is how long the page shows an observation before the hosts are observed again.
-	overviewLife = time.Minute
+	overviewMaxAge = time.Minute
 	// hostWaitTimeout is how long a request waits for the observation of the hosts before it answers without it.
-	hostPatience = time.Second
+	hostWaitTimeout = time.Second
 )
 
 // uiStore implements ui.Store. Its Commands are not safe for concurrent use, so only one observation of the hosts runs
 // at a time.
 type uiStore struct {
-	session *Commands
-	open    catalog.Catalog
-	check   func() // observes the hosts, and adds the result to overview
+	commands     *Commands
+	catalog      catalog.Catalog
+	observeHosts func() // observes the hosts, and adds the result to overview
 
-	mu       sync.Mutex
-	overview ui.Overview
-	checked  chan struct{} // closed once the hosts have been observed
-	renewAt  time.Time
-	browsing map[*repository.Repository]*repository.Search
+	mu            sync.Mutex
+	overview      ui.Overview
+	hostsObserved chan struct{} // closed once the hosts have been observed
+	expiresAt     time.Time
+	searches      map[*repository.Repository]*repository.Search
 
-	listing sync.Mutex // guards the next two fields, and each Search, which is not safe for concurrent use
-	listed  ui.Place   // the last directory listed, which each of its pages and files requests again
-	files   []ui.File
+	listMu      sync.Mutex // guards the next two fields, and each Search, which is not safe for concurrent use
+	cachedDir   ui.Place   // the last directory listed, which each of its pages and files requests again
+	cachedFiles []ui.File
 }
 
 func (s *Commands) newUIStore(ctx context.Context) (*uiStore, error) {
@@ -55,15 +55,15 @@ func (s *Commands) newUIStore(ctx context.Context) (*uiStore, error) {
 		return nil, err
 	}
 	open, err := s.WithConfig(s.Config()).OpenToRead(ctx, "")
-	u := &uiStore{session: s, open: open}
-	u.check = func() {
-		r, _, err := statuscommand.New(s.planner).Judge(ctx, observation.Knowledge{}, status.Defaults())
+	u := &uiStore{commands: s, catalog: open}
+	u.observeHosts = func() {
+		r, _, err := statuscommand.New(s.planner).BuildReport(ctx, observation.Knowledge{}, status.Defaults())
 		u.mu.Lock()
 		defer u.mu.Unlock()
 		u.overview.Config = s.Config()
 		u.overview.Report, u.overview.Failure = r, err
-		u.renewAt = s.Now().Add(overviewLife)
-		close(u.checked)
+		u.expiresAt = s.Now().Add(overviewMaxAge)
+		close(u.hostsObserved)
 	}
 	return u, err
 }
@@ -71,28 +71,28 @@ func (s *Commands) newUIStore(ctx context.Context) (*uiStore, error) {
 // Overview returns the backups at once, and observes the hosts in the background, because unreachable hosts take a long
 // time to fail. If mayRenew is set, it replaces an expired observation and waits briefly for the hosts.
 func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
-	s := u.session
-	patience := time.After(hostPatience)
+	s := u.commands
+	timeout := time.After(hostWaitTimeout)
 	u.mu.Lock()
-	isOld := !u.renewAt.IsZero() && s.Now().After(u.renewAt)
-	if u.checked == nil || isOld && mayRenew {
+	isOld := !u.expiresAt.IsZero() && s.Now().After(u.expiresAt)
+	if u.hostsObserved == nil || isOld && mayRenew {
 		found := s.planner.Observer.ObserveRepositories(context.WithoutCancel(ctx))
 		u.overview = ui.Overview{Config: s.Config(), Repositories: found, Program: "requeen"}
 		if s.Chdir != "" { // the command may be pasted in any directory
 			u.overview.Program = strings.TrimSpace(view.Typed(s.Config().Dir, ""))
 		}
 		u.overview.Program += workspace.AsOfFlag(s.AsOf)
-		u.checked = make(chan struct{})
-		u.renewAt = time.Time{}
-		u.browsing = map[*repository.Repository]*repository.Search{}
-		go u.check()
+		u.hostsObserved = make(chan struct{})
+		u.expiresAt = time.Time{}
+		u.searches = map[*repository.Repository]*repository.Search{}
+		go u.observeHosts()
 	}
-	checked := u.checked
+	checked := u.hostsObserved
 	u.mu.Unlock()
 	if mayRenew {
 		select {
 		case <-checked:
-		case <-patience:
+		case <-timeout:
 		}
 	}
 	u.mu.Lock()
@@ -103,33 +103,33 @@ func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 
 // findIntactCopy returns an intact copy of the backup that a page refers to, with its repository and the requested
 // source. It searches only the backups in the current overview.
-func (u *uiStore) holder(at ui.Place) (*repository.Repository, *state.Backup, state.BackupData, error) {
+func (u *uiStore) findIntactCopy(at ui.Place) (*repository.Repository, *state.Backup, state.BackupData, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, r := range u.overview.Repositories {
 		b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == at.Backup && catalog.IsWhole(*b) })
 		if b != nil && b.Holds(at.Source) {
-			return u.open.Repositories[r.Name], b, *b.Source(at.Source), nil
+			return u.catalog.Repositories[r.Name], b, *b.Source(at.Source), nil
 		}
 	}
 	return nil, nil, state.BackupData{}, fmt.Errorf("no intact copy of backup %s holds %s", at.Backup, at.Source)
 }
 
 func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {
-	repo, b, d, err := u.holder(dir)
+	repo, b, d, err := u.findIntactCopy(dir)
 	if err != nil {
 		return nil, err
 	}
 	u.mu.Lock()
-	if u.browsing[repo] == nil {
-		u.browsing[repo] = repo.NewSearch(nil)
+	if u.searches[repo] == nil {
+		u.searches[repo] = repo.NewSearch(nil)
 	}
-	search := u.browsing[repo]
+	search := u.searches[repo]
 	u.mu.Unlock()
-	u.listing.Lock()
-	defer u.listing.Unlock()
-	if dir == u.listed {
-		return u.files, nil
+	u.listMu.Lock()
+	defer u.listMu.Unlock()
+	if dir == u.cachedDir {
+		return u.cachedFiles, nil
 	}
 	list, err := search.Directory(ctx, b, d, dir.Path)
 	if errors.Is(err, repository.ErrNoDirectory) {
@@ -138,21 +138,22 @@ func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	u.listed = dir
-	u.files = lists.Map(list, func(m repository.Match) ui.File {
-		return ui.File{Name: m.Path, IsDirectory: m.IsDirectory, IsSpecial: m.IsSpecial, Target: m.Target, Size: m.Size, Modified: m.Modified}
+	u.cachedDir = dir
+	u.cachedFiles = lists.Map(list, func(m repository.Match) ui.File {
+		return ui.File{Name: m.Path, IsDirectory: m.IsDirectory, IsSpecial: m.IsSpecial, Target: m.Target,
+			Size: m.Size, Modified: m.Modified}
 	})
-	return u.files, nil
+	return u.cachedFiles, nil
 }
 
 func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.Found, err error) {
 	dir, name := path.Split(strings.Trim(strings.ToLower(q.Text), "/"))
-	f := &fileSearch{dir: dir, versions: map[view.Version]*view.FoundFile{}}
+	f := &fileSearch{dirSuffix: dir, versions: map[view.Version]*view.FoundFile{}}
 	accepts := nameMatcher(name)
 	if q.Path != "" {
 		accepts = func(name string) bool { return name == path.Base(q.Path) }
 	}
-	backups, err := searched(ctx, u.open, accepts)
+	backups, err := listSearchableBackups(ctx, u.catalog, accepts)
 	shown := u.Overview(ctx, false)
 	// A backup that is newer than the overview has no pages yet.
 	backups = lists.Filter(backups, func(b searchedBackup) bool {
@@ -164,30 +165,31 @@ func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.Found, err err
 		backups[i].Data = lists.Filter(backups[i].Data, func(d state.BackupData) bool {
 			return slices.Contains(q.Sources, d.ID())
 		})
-		f.searchIn(ctx, &backups[i])
+		f.searchBackup(ctx, &backups[i])
 		if ctx.Err() != nil {
 			return found, ctx.Err()
 		}
 	}
-	for _, v := range f.sorted() {
+	for _, v := range f.sortedVersions() {
 		if q.Path == "" || v.Path == q.Path {
 			found.Versions = append(found.Versions, ui.Version{
-				File:    ui.File{Name: v.Path, IsDirectory: v.IsDirectory, Size: v.Size, Modified: time.Unix(v.Modified, 0)},
+				File: ui.File{Name: v.Path, IsDirectory: v.IsDirectory, Size: v.Size,
+					Modified: time.Unix(v.Modified, 0)},
 				Place:   ui.Place{Backup: v.Last, Source: v.Source, Path: v.Path},
 				First:   v.First,
 				Backups: v.Backups,
 			})
 		}
 	}
-	found.Unsearched = f.skipped
-	if f.failure != nil {
-		err = f.result(len(backups))
+	found.Unsearched = f.skippedSources
+	if f.firstErr != nil {
+		err = f.resultError(len(backups))
 	}
 	return found, err
 }
 
 func (u *uiStore) Contents(ctx context.Context, source ui.Place) ([]state.Contents, error) {
-	repo, b, d, err := u.holder(source)
+	repo, b, d, err := u.findIntactCopy(source)
 	if err != nil {
 		return nil, err
 	}
@@ -196,7 +198,7 @@ func (u *uiStore) Contents(ctx context.Context, source ui.Place) ([]state.Conten
 }
 
 func (u *uiStore) WriteFolder(ctx context.Context, dir ui.Place, to io.Writer) error {
-	repo, b, d, err := u.holder(dir)
+	repo, b, d, err := u.findIntactCopy(dir)
 	if err != nil {
 		return err
 	}
@@ -233,7 +235,7 @@ func (u *uiStore) WriteFile(ctx context.Context, file ui.Place, to io.Writer) er
 
 func (u *uiStore) WriteDump(ctx context.Context, backup, database string, to io.Writer) error {
 	u.mu.Lock()
-	s := New(u.session.WithConfig(u.overview.Config))
+	s := New(u.commands.WithConfig(u.overview.Config))
 	u.mu.Unlock()
 	s.Out = to
 	return s.DumpDatabase(ctx, DumpOptions{Out: "-"}, backup, database)

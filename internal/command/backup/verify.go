@@ -149,7 +149,7 @@ func (s *Commands) showVerified(b state.Backup, done verified, unrecorded string
 	fmt.Fprintf(s.Out, "Backup %s verified: %s\n", b.ID, done.Level)
 	fmt.Fprintf(s.Out, "  %d files are present and unchanged\n", len(b.Stored))
 	for _, check := range done.Snapshots {
-		fmt.Fprintf(s.Out, "  %s\n", terminal.ShownText(snapshotWords(check)))
+		fmt.Fprintf(s.Out, "  %s\n", terminal.ShownText(describeSnapshotCheck(check)))
 	}
 	if done.Level != state.LevelObjects {
 		r := done.Report

@@ -59,7 +59,7 @@ func TestTheWholeCopyIsDrilled(t *testing.T) {
 	if repo, b, err := open.FindWhole(t.Context(), "latest", catalog.AnyBackup); err != nil || repo != offsite.Repo || b.ID != id {
 		t.Errorf("%+v, %v", b, err)
 	}
-	if repo, b, err := open.FindHolder(t.Context(), id, "pgdata"); err != nil || repo != offsite.Repo {
+	if repo, b, err := open.FindBackupWithSource(t.Context(), id, "pgdata"); err != nil || repo != offsite.Repo {
 		t.Errorf("files are looked for in the damaged copy: %+v, %v", b, err)
 	}
 }

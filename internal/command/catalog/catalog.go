@@ -57,7 +57,7 @@ func SeenRepositories(journal string) string {
 }
 
 // ProbeTimeout limits how long a test of writing to a repository may take.
-const StoreTime = 30 * time.Second
+const ProbeTimeout = 30 * time.Second
 
 // signKey returns the file or the value of the private key that signs a repository's backups.
 func signKey(r schema.Repository) encryption.SignKey {
@@ -84,8 +84,8 @@ func (o Catalog) RecordDrill(ctx context.Context, read *repository.Repository, b
 		if repo == read || d.Damaged {
 			continue
 		}
-		there, err := repo.Get(ctx, b.ID)
-		if err == nil && IsWhole(there) && there.SameAs(&b) {
+		stored, err := repo.Get(ctx, b.ID)
+		if err == nil && IsWhole(stored) && stored.SameAs(&b) {
 			err = repo.RecordDrill(ctx, b.ID, d)
 		}
 		if !errors.Is(err, repoerr.ErrNotFound) {

@@ -16,9 +16,11 @@ import (
 
 // FindBackupWithSource finds an intact copy of a backup from which to read the named source. The ID "latest" means the
 // newest backup that holds that source.
-func (o Catalog) FindHolder(ctx context.Context, id, source string) (*repository.Repository, state.Backup, error) {
-	var none error // why the newest backup with any data does not match the source
-	known := false
+func (o Catalog) FindBackupWithSource(
+	ctx context.Context, id, source string,
+) (*repository.Repository, state.Backup, error) {
+	var sourceErr error // why the newest backup with any data does not match the source
+	hasSeenData := false
 	repo, b, err := o.FindSource(ctx, id, source, func(b *state.Backup) string {
 		// The name is ambiguous. Don't fall back to an older backup that has only one of the matches.
 		if found := SourcesNamed(b, source); len(found) > 1 {
@@ -26,17 +28,17 @@ func (o Catalog) FindHolder(ctx context.Context, id, source string) (*repository
 		}
 		d, err := SourceIn(b, source)
 		hasData := len(b.Data) > 0
-		if none == nil || !known && hasData {
-			none, known = err, hasData
+		if sourceErr == nil || !hasSeenData && hasData {
+			sourceErr, hasSeenData = err, hasData
 		}
 		if err != nil {
 			return ""
 		}
 		return d.ID()
 	})
-	var told diag.Diagnostic
-	if errors.As(err, &told) && told.Code == "" && none != nil { // no backup holds the source
-		return nil, b, none
+	var diagnostic diag.Diagnostic
+	if errors.As(err, &diagnostic) && diagnostic.Code == "" && sourceErr != nil { // no backup holds the source
+		return nil, b, sourceErr
 	}
 	return repo, b, err
 }
@@ -52,7 +54,7 @@ func SourcesNamed(b *state.Backup, name string) []*state.BackupData {
 		}
 		if d.Name == name {
 			exact = append(exact, d)
-		} else if meansSource(name, d) {
+		} else if looselyMatchesSource(name, d) {
 			loose = append(loose, d)
 		}
 	}
@@ -63,7 +65,7 @@ func SourcesNamed(b *state.Backup, name string) []*state.BackupData {
 }
 
 // looselyMatchesSource reports whether name matches a source when the kind prefix and the @NODE suffix are ignored.
-func meansSource(name string, d *state.BackupData) bool {
+func looselyMatchesSource(name string, d *state.BackupData) bool {
 	name = strings.TrimSuffix(strings.TrimPrefix(name, d.Kind+"."), "@"+d.Node)
 	if path.IsAbs(name) {
 		name = path.Clean(name)
@@ -75,7 +77,7 @@ func meansSource(name string, d *state.BackupData) bool {
 // SourceIn returns the single volume, directory or file in a backup that matches name. It returns an error if there is
 // no match, several matches, or only an image or a missing source.
 func SourceIn(b *state.Backup, name string) (*state.BackupData, error) {
-	var ids, meant []string
+	var ids, matchedIDs []string
 	for _, d := range b.Data {
 		if d.Kind != state.DataImage {
 			ids = append(ids, d.ID())
@@ -83,7 +85,7 @@ func SourceIn(b *state.Backup, name string) (*state.BackupData, error) {
 	}
 	found := SourcesNamed(b, name)
 	for _, d := range found {
-		meant = append(meant, d.ID())
+		matchedIDs = append(matchedIDs, d.ID())
 	}
 	refuse := func(summary, detail, remedy string) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
@@ -91,12 +93,15 @@ func SourceIn(b *state.Backup, name string) (*state.BackupData, error) {
 	hasFiles := func(d *state.BackupData) bool { return d.Kind != state.DataImage }
 	switch {
 	case len(found) > 0 && !slices.ContainsFunc(found, hasFiles):
-		return nil, refuse(meant[0]+" is an image", "requeen backup files reads volumes, directories and single files.",
-			"to load the image on its nodes: requeen plan -restore="+b.ID+" -only="+meant[0])
+		return nil, refuse(matchedIDs[0]+" is an image",
+			"requeen backup files reads volumes, directories and single files.",
+			"to load the image on its nodes: requeen plan -restore="+b.ID+" -only="+matchedIDs[0])
 	case len(found) == 2 && found[0].Kind != found[1].Kind:
-		return nil, refuse(fmt.Sprintf("%q is a volume and a directory", name), "Backup "+b.ID+" holds both.", "name one of them: "+words.List(meant))
+		return nil, refuse(fmt.Sprintf("%q is a volume and a directory", name), "Backup "+b.ID+" holds both.",
+			"name one of them: "+words.List(matchedIDs))
 	case len(found) > 1:
-		return nil, refuse(fmt.Sprintf("%q is on several nodes", name), "Backup "+b.ID+" holds each of them.", "name one of them: "+words.List(meant))
+		return nil, refuse(fmt.Sprintf("%q is on several nodes", name), "Backup "+b.ID+" holds each of them.",
+			"name one of them: "+words.List(matchedIDs))
 	case len(found) == 1 && found[0].Missing:
 		return nil, refuse("Backup "+b.ID+" was made without "+found[0].ID(),
 			"The source could not be read at that time.", "use another backup: requeen backup list")
@@ -109,5 +114,6 @@ func SourceIn(b *state.Backup, name string) (*state.BackupData, error) {
 		return nil, refuse("Backup "+b.ID+" holds no volume and no directory", "It holds only the swarm and images.",
 			"use another backup: requeen backup list")
 	}
-	return nil, refuse(fmt.Sprintf("Backup %s does not hold %q", b.ID, name), "It holds "+words.List(ids)+".", words.DidYouMean(name, ids, "name one of them"))
+	return nil, refuse(fmt.Sprintf("Backup %s does not hold %q", b.ID, name), "It holds "+words.List(ids)+".",
+		words.DidYouMean(name, ids, "name one of them"))
 }

@@ -40,7 +40,7 @@ func (s *Cleaner) CleanHosts(ctx context.Context, nodes []string, withoutCopy bo
 	if err := s.checkNoInterruptedRun(); err != nil {
 		return err
 	}
-	st, err := s.observeHolders(ctx)
+	st, err := s.observeWithVolumeHolders(ctx)
 	if err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func (s *Cleaner) removeLeftovers(ctx context.Context, st *state.State, may left
 		return locking.ExplainHeld(err, "That run may need these files, so nothing was deleted",
 			"wait until the other run ends")
 	}
-	again, err := s.observeHolders(ctx)
+	again, err := s.observeWithVolumeHolders(ctx)
 	if err != nil {
 		return err
 	}

@@ -29,87 +29,88 @@ import (
 )
 
 // drillRequest describes a drill of one application from one backup.
-type applicationDrill struct {
+type drillRequest struct {
 	Backup                  state.Backup
 	Repository, Application string
 	On                      string // the node for the sandbox; "" selects the node with most of the application's data
 	Path, Text              string // a URL path that the application must serve, and a text that the page must contain
 	// keepRunning is called once the result is known, while the application still runs. It may be nil.
-	keep func(*drillRun)
+	keepRunning func(*drillRun)
 
 	// Only a scheduled drill sets the remaining fields.
 
 	// budgetTimer cancels the drill when its time is up. It is stopped once the data is restored, because otherwise no
 	// drill could wait for a health check.
-	budget *time.Timer
+	budgetTimer *time.Timer
 	// maxBytes is the size of the largest application that may be drilled. 0 means no limit.
-	mostBytes int64
+	maxBytes int64
 	// provedFingerprint is the application's fingerprint in an earlier drill in which the backup's images started.
-	proved string
+	provedFingerprint string
 }
 
 // drillRun is the state of one application's drill.
 type drillRun struct {
-	applicationDrill
-	outer    *Driller
-	earlier  *objection // the result of the previous attempt, which stands if the next attempt can't start
-	contents *drill.DrillContents
-	compared map[databaseKey]drill.Comparison
-	subject  *drill.DrillSubject
-	sandbox  *host.Sandbox
-	inside   *healthcheck.Checker // checks the workloads in the sandbox
-	world    *effects.World       // reaches only the sandbox
-	proof    state.Proof
+	drillRequest
+	driller         *Driller
+	previousProblem *drillProblem // the result of the previous attempt, which stands if the next attempt can't start
+	contents        *drill.DrillContents
+	rowComparisons  map[databaseKey]drill.Comparison
+	subject         *drill.DrillSubject
+	sandbox         *host.Sandbox
+	checker         *healthcheck.Checker // checks the workloads in the sandbox
+	sandboxEffects  *effects.World       // reaches only the sandbox
+	proof           state.Proof
 }
 
 // drillApplication restores an application into a sandbox, checks it, and returns the result without storing it. The
 // only error that it returns is the context's.
-func (s *Driller) drillApplication(ctx context.Context, q applicationDrill) (state.Proof, error) {
-	d := &drillRun{applicationDrill: q, outer: s, proof: state.Proof{Application: q.Application, Backup: q.Backup.ID, At: s.Now().UTC()}}
+func (s *Driller) drillApplication(ctx context.Context, request drillRequest) (state.Proof, error) {
+	d := &drillRun{drillRequest: request, driller: s, proof: state.Proof{Application: request.Application,
+		Backup: request.Backup.ID, At: s.Now().UTC()}}
 	var err error
-	if d.contents, err = s.drillContents(ctx, q.Repository, q.Backup); err != nil {
-		d.conclude(unopened(err))
+	if d.contents, err = s.readBackupContents(ctx, request.Repository, request.Backup); err != nil {
+		d.setResult(readProblem(err))
 		return d.proof, ctx.Err()
 	}
-	d.proof.Fingerprint = d.contents.Subject(q.Application).Fingerprint(q.Path, q.Text)
+	d.proof.Fingerprint = d.contents.Subject(request.Application).Fingerprint(request.Path, request.Text)
 	// The applications that this one forwards to (upstreams) are started only after a failure, because most proxies
 	// start without them, and name every application on the server.
-	for upstreams := d.try(ctx, nil); upstreams != nil; {
+	for upstreams := d.attempt(ctx, nil); upstreams != nil; {
 		d.proof.At = s.Now().UTC()
-		upstreams = d.try(ctx, upstreams)
+		upstreams = d.attempt(ctx, upstreams)
 	}
 	return d.proof, ctx.Err()
 }
 
 // attempt runs the drill in a new sandbox, together with the given upstream applications. It returns nil when the drill
 // is finished, or a longer list of upstreams for another attempt.
-func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
+func (d *drillRun) attempt(ctx context.Context, upstreams []string) []string {
 	d.subject = d.contents.Subject(d.Application, upstreams...)
-	d.compared = map[databaseKey]drill.Comparison{}
-	if obstacle := d.obstacle(); obstacle != nil {
-		d.conclude(cmp.Or(d.earlier, obstacle))
+	d.rowComparisons = map[databaseKey]drill.Comparison{}
+	if obstacle := d.problemBeforeStart(); obstacle != nil {
+		d.setResult(cmp.Or(d.previousProblem, obstacle))
 		return nil
 	}
-	if err := d.begin(ctx); err != nil {
-		d.conclude(cmp.Or(d.earlier, notJudged("%s", workspace.DescribeError(err))))
+	if err := d.startSandbox(ctx); err != nil {
+		d.setResult(cmp.Or(d.previousProblem, notJudged("%s", workspace.DescribeError(err))))
 		return nil
 	}
 	defer func() { _ = d.sandbox.Close() }() // Shortage has already reported why a sandbox stopped early
 	found := d.restore(ctx)
 	if found == nil {
-		found = d.await(ctx, d.patience(), func() *objection { return d.check(ctx) })
+		found = d.retryCheck(ctx, d.checkTimeout(), func() *drillProblem { return d.checkApplication(ctx) })
 	}
 	if ctx.Err() != nil {
 		return nil
 	}
-	found = d.weigh(ctx, found)
-	if more := lists.AppendNew(upstreams, d.absentUpstreams(ctx, found)...); len(more) > len(upstreams) {
-		d.earlier = found
+	found = d.reviewResult(ctx, found)
+	if more := lists.AppendNew(upstreams, d.missingUpstreams(ctx, found)...); len(more) > len(upstreams) {
+		d.previousProblem = found
 		return more
 	}
-	d.conclude(found)
-	if d.keep != nil {
-		d.keep(d)
+	d.setResult(found)
+	if d.keepRunning != nil {
+		d.keepRunning(d)
 	}
 	return nil
 }
@@ -117,40 +118,45 @@ func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
 // missingUpstreams returns the applications that the failed workloads refer to and that the drill has not started. It
 // ignores a workload that runs without something it needs, such as the Docker socket, because that workload would fail
 // again.
-func (d *drillRun) absentUpstreams(ctx context.Context, found *objection) (names []string) {
+func (d *drillRun) missingUpstreams(ctx context.Context, found *drillProblem) (names []string) {
 	if found == nil || found.isCertain {
 		return nil
 	}
-	for _, w := range lists.Filter(found.culprits, func(w drill.DrillWorkload) bool { return len(w.Without) == 0 }) {
-		networkErrors := lists.Filter(found.log, offline.MatchString)
-		names = append(names, d.world.Drills.Upstreams(ctx, d.proof.Node, d.contents, w, networkErrors)...)
+	for _, w := range found.failedWorkloads {
+		if len(w.Without) > 0 {
+			continue
+		}
+		networkErrors := lists.Filter(found.log, networkErrorPattern.MatchString)
+		names = append(names, d.sandboxEffects.Drills.Upstreams(ctx, d.proof.Node, d.contents, w, networkErrors)...)
 	}
 	return lists.Filter(names, func(name string) bool {
-		return !slices.Contains(d.applications(), name) && len(d.contents.Subject(name).NotStarted) == 0
+		return !slices.Contains(d.startedApplications(), name) && len(d.contents.Subject(name).NotStarted) == 0
 	})
 }
 
 // readBackupContents decrypts a backup, and returns the applications that a drill can start from it.
-func (s *Driller) drillContents(ctx context.Context, repository string, b state.Backup) (*drill.DrillContents, error) {
+func (s *Driller) readBackupContents(
+	ctx context.Context, repository string, b state.Backup,
+) (*drill.DrillContents, error) {
 	if err := s.Open(); err != nil {
 		return nil, err
 	}
-	return s.reader().Drills.DrillContents(ctx, repository, b)
+	return s.cachingEffects().Drills.DrillContents(ctx, repository, b)
 }
 
 // printProgress prints a line of progress, unless the output is JSON. A scheduled drill prints it only in verbose mode.
-func (d *drillRun) progress(format string, args ...any) {
-	isManual := d.budget == nil
-	if !d.outer.JSON && (isManual || d.outer.Verbose) {
-		_, _ = fmt.Fprintf(d.outer.Err, format+"\n", args...)
+func (d *drillRun) printProgress(format string, args ...any) {
+	isManual := d.budgetTimer == nil
+	if !d.driller.JSON && (isManual || d.driller.Verbose) {
+		_, _ = fmt.Fprintf(d.driller.Err, format+"\n", args...)
 	}
 }
 
 // chooseNode returns the node for the sandbox: the requested one, or else the node with a connection that has most of
 // the application's data.
-func (d *drillRun) node() string {
+func (d *drillRun) chooseNode() string {
 	best, most := "", int64(-1)
-	for _, n := range d.outer.Config().Nodes {
+	for _, n := range d.driller.Config().Nodes {
 		var bytes int64
 		for _, held := range d.subject.Backup.Data {
 			if held.Node == n.Name || slices.Contains(n.Replaces, held.Node) {
@@ -166,23 +172,24 @@ func (d *drillRun) node() string {
 
 // slowStartThreshold is how long a failed start of the sandbox must have taken to be retried. A slow host can cause
 // such a failure, because dockerd gives containerd only 15 s.
-const slowStart = 10 * time.Second
+const slowStartThreshold = 10 * time.Second
 
 // startSandbox chooses a node, checks the size limit, and starts the sandbox on that node.
-func (d *drillRun) begin(ctx context.Context) (err error) {
+func (d *drillRun) startSandbox(ctx context.Context) (err error) {
 	b, bytes := d.subject.Backup, d.subject.Bytes
-	d.proof.Node = d.node()
-	h, isKnown := d.outer.Host(d.proof.Node)
-	declared := d.outer.Config().Node(d.proof.Node)
+	d.proof.Node = d.chooseNode()
+	h, isKnown := d.driller.Host(d.proof.Node)
+	declared := d.driller.Config().Node(d.proof.Node)
 	if !isKnown || declared == nil {
 		return errors.New("the configuration has no connection to a node that could run the drill")
 	}
-	if d.mostBytes > 0 && bytes > d.mostBytes {
+	if d.maxBytes > 0 && bytes > d.maxBytes {
 		return fmt.Errorf("its data (%s) is more than gigabytes_per_day allows in a week", words.DecimalSize(bytes))
 	}
-	d.progress("Starting %s from backup %s (%s) in a sandbox on %s …", words.List(d.applications()), b.ID, words.DecimalSize(bytes), d.proof.Node)
+	d.printProgress("Starting %s from backup %s (%s) in a sandbox on %s …", words.List(d.startedApplications()), b.ID,
+		words.DecimalSize(bytes), d.proof.Node)
 	for _, note := range d.subject.Without {
-		d.progress("  %s", note)
+		d.printProgress("  %s", note)
 	}
 	// The sandbox takes this node's hostname, because a volume's name may contain it.
 	origin := lists.Find(b.Nodes, func(n state.BackupNode) bool {
@@ -193,7 +200,7 @@ func (d *drillRun) begin(ctx context.Context) (err error) {
 	options := host.SandboxOptions{Service: declared.Engine.Service, Hostname: origin.Hostname, Bytes: bytes,
 		Restic: slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() })}
 	began := time.Now()
-	if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil && time.Since(began) > slowStart {
+	if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil && time.Since(began) > slowStartThreshold {
 		if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil {
 			return fmt.Errorf("%s may be too slow or too busy, since two attempts to start the sandbox failed: %w",
 				d.proof.Node, err)
@@ -206,7 +213,7 @@ func (d *drillRun) begin(ctx context.Context) (err error) {
 }
 
 // startedApplications returns the names of the applications whose workloads the drill starts.
-func (d *drillRun) applications() []string {
+func (d *drillRun) startedApplications() []string {
 	return lists.Set(lists.Map(d.subject.Workloads, func(w drill.DrillWorkload) string { return w.Owner }))
 }
 
@@ -216,17 +223,20 @@ func sandboxConfig(cfg *schema.Config, b state.Backup, repository, node string) 
 	former := slices.Concat(lists.Map(b.Data, func(d state.BackupData) string { return d.Node }),
 		lists.Map(b.Containers, func(c state.BackupContainer) string { return c.Node }),
 		lists.Map(b.Excluded, func(e state.ExcludedPath) string { return e.Node }))
-	block := schema.Backup{Name: b.Backup, Repository: repository, MaxAge: 100 * 365 * 24 * time.Hour, From: schema.FromFollower}
+	block := schema.Backup{Name: b.Backup, Repository: repository, MaxAge: 100 * 365 * 24 * time.Hour,
+		From: schema.FromFollower}
 	for _, held := range b.Data {
 		if held.Found {
 			continue
 		}
-		data := schema.Data{Kind: held.Kind, Name: held.Name, Node: node, Volume: held.Volume, Path: held.Path, Timeout: 24 * time.Hour}
+		data := schema.Data{Kind: held.Kind, Name: held.Name, Node: node, Volume: held.Volume, Path: held.Path,
+			Timeout: 24 * time.Hour}
 		for _, declared := range cfg.Backups {
 			o := lists.Find(declared.Data, func(o schema.Data) bool { return o.ID() == held.ID() })
 			isPreferred := data.Dump == nil || declared.Name == b.Backup
 			if o.Dump != nil && isPreferred {
-				data.Dump = &schema.Dump{Service: o.Dump.Service, Kind: o.Dump.Kind, Command: o.Dump.Command, Restore: o.Dump.Restore}
+				data.Dump = &schema.Dump{Service: o.Dump.Service, Kind: o.Dump.Kind, Command: o.Dump.Command,
+					Restore: o.Dump.Restore}
 			}
 		}
 		if held.Dump == nil || data.Dump != nil {
@@ -240,7 +250,8 @@ func sandboxConfig(cfg *schema.Config, b state.Backup, repository, node string) 
 		SHA256:  cfg.SHA256,
 		Cluster: schema.Cluster{Name: cfg.Cluster.Name, UnlockKey: cfg.Cluster.UnlockKey},
 		Nodes: []schema.Node{{
-			Name: node, Address: "127.0.0.1", Role: schema.RoleManager, Connection: connection, Replaces: lists.Set(former),
+			Name: node, Address: "127.0.0.1", Role: schema.RoleManager, Connection: connection,
+			Replaces: lists.Set(former),
 		}},
 		Repositories: []schema.Repository{*cfg.Repository(repository)},
 		Backups:      []schema.Backup{block},
@@ -250,25 +261,25 @@ func sandboxConfig(cfg *schema.Config, b state.Backup, repository, node string) 
 
 // newSandboxPlanner returns a planner whose workspace reaches only the sandbox, and sees only the application's part of
 // one backup.
-func (d *drillRun) newPlanner() *planning.Planner {
+func (d *drillRun) newSandboxPlanner() *planning.Planner {
 	b := d.subject.Backup
-	b.Data = d.withoutPartialStores()
+	b.Data = d.dataWithoutPartialMemberships()
 	b.Kind = state.KindRegular
 	b.Epoch, b.ParentEpoch = "", ""
 	b.Only, b.Suspect, b.Checked = nil, nil, nil
 	images := lists.Map(d.subject.Workloads, func(w drill.DrillWorkload) string { return w.Image })
-	cfg := sandboxConfig(d.outer.Config(), b, d.Repository, d.proof.Node)
-	planner := planning.NewPlanner(d.outer.InSandbox(cfg, d.sandbox.Pool(), &b))
+	cfg := sandboxConfig(d.driller.Config(), b, d.Repository, d.proof.Node)
+	planner := planning.NewPlanner(d.driller.InSandbox(cfg, d.sandbox.Pool(), &b))
 	planner.AssumeImagesAbsent(images) // a sandbox can't reach a registry
 	return planner
 }
 
 // restore plans and applies -restore=ID -only=application.NAME in the sandbox. It returns nil on success.
-func (d *drillRun) restore(ctx context.Context) *objection {
-	planner := d.newPlanner()
+func (d *drillRun) restore(ctx context.Context) *drillProblem {
+	planner := d.newSandboxPlanner()
 	ws := planner.Workspace
-	d.inside = healthcheck.NewChecker(ws, planner.Observer, planner.Interrupts)
-	d.world = effects.New(ws.Effects())
+	d.checker = healthcheck.NewChecker(ws, planner.Observer, planner.Interrupts)
+	d.sandboxEffects = effects.New(ws.Effects())
 	request := planning.Request{Restore: d.Backup.ID, Only: d.subject.Parts, SkipBackup: true, IsQuiet: true}
 	planned, err := planner.Plan(ctx, planning.Basis{}, request)
 	p := planned.Plan
@@ -279,9 +290,9 @@ func (d *drillRun) restore(ctx context.Context) *objection {
 		return notJudged("its restore can't be planned: %s", workspace.DescribeError(err))
 	}
 	for _, held := range d.contents.Subject(d.Application).Backup.Data {
-		if held.Image != nil && d.proved == d.proof.Fingerprint {
+		if held.Image != nil && d.provedFingerprint == d.proof.Fingerprint {
 			// If the node can't provide the image, the restore downloads it from the repository.
-			_ = d.outer.reader().Restores.LendImage(ctx, d.proof.Node, held.Image.ID, d.world.Restores)
+			_ = d.driller.cachingEffects().Restores.LendImage(ctx, d.proof.Node, held.Image.ID, d.sandboxEffects.Restores)
 		}
 	}
 	journal, err := privatedir.New(ctx, "drill")
@@ -293,36 +304,36 @@ func (d *drillRun) restore(ctx context.Context) *objection {
 	defer abort(nil)
 	p, rows := d.planRowCheck(p, abort)
 	executor := execution.NewExecutor(planner, assessment.NewAssessor(ws))
-	if err := executor.ExecuteInSandbox(ctx, p, journal.Dir(), d.sink(p), rows); ctx.Err() != nil {
+	if err := executor.ExecuteInSandbox(ctx, p, journal.Dir(), d.progressSink(p), rows); ctx.Err() != nil {
 		return notJudged("the sandbox does not answer: %s", workspace.DescribeError(context.Cause(ctx)))
 	} else if err != nil {
-		return d.unrestored(ctx, err)
+		return d.restoreProblem(ctx, err)
 	}
 	return nil
 }
 
 // progressSink returns an event sink that prints the long steps of a restore, and their progress every ten seconds. It
 // also stops the budget's timer once the data is restored.
-func (d *drillRun) sink(p *plan.Plan) apply.Sink {
+func (d *drillRun) progressSink(p *plan.Plan) apply.Sink {
 	var shown time.Time
 	return execution.SinkFunc(func(e apply.Event) {
 		kind := plan.Kind(e.Kind)
 		followsDataRestore := kind == plan.AwaitServices || kind == document.CheckRows
 		switch {
 		case e.Type == apply.RunStarted:
-		case e.Type == apply.StepStarted && followsDataRestore && d.budget != nil:
-			d.budget.Stop()
+		case e.Type == apply.StepStarted && followsDataRestore && d.budgetTimer != nil:
+			d.budgetTimer.Stop()
 		case e.Type == apply.StepDone && (kind == plan.LoadImage || kind == plan.RestoreVolume):
 			source := p.Steps[e.Step-1].DataRestore
-			d.progress("  restored %s.%s", source.Kind, source.Name)
+			d.printProgress("  restored %s.%s", source.Kind, source.Name)
 		case (e.Type == apply.StepDone || e.Type == apply.Note) && kind == plan.AwaitServices:
-			d.progress("  %s", e.Text)
+			d.printProgress("  %s", e.Text)
 		case e.Type != apply.StepProgress || e.At.Sub(shown) < 10*time.Second:
 			return
 		case e.Text != "":
-			d.progress("  %s", e.Text)
+			d.printProgress("  %s", e.Text)
 		default:
-			d.progress("  read %s", words.DecimalSize(e.Bytes))
+			d.printProgress("  read %s", words.DecimalSize(e.Bytes))
 		}
 		shown = e.At
 	})

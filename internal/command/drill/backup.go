@@ -26,7 +26,7 @@ import (
 
 // DrillBackup restores a backup in isolation, on a node or on this machine, and records the result.
 func (s *Driller) DrillBackup(ctx context.Context, id string, o Options) error {
-	if err := o.check(); err != nil {
+	if err := o.validate(); err != nil {
 		return err
 	}
 	ctx, stop := terminal.Interruptible(ctx)
@@ -199,7 +199,7 @@ func (s *Driller) showDrill(b state.Backup, d state.Drill, unrecorded string) {
 	for _, line := range view.DrilledSources(b, d.Data, false) {
 		s.Sayf("  %s\n", line)
 	}
-	for _, source := range StoppedDatabases(b) {
+	for _, source := range StoppedDatabaseSources(b) {
 		s.Sayf("  the database in %s was not started: its server was stopped during this backup\n", source)
 		s.Sayf("    To test it, drill a backup that was made while the server ran.\n")
 	}

@@ -27,20 +27,21 @@ type Options struct {
 	Report func(context.Context, *repository.Repository, state.Backup, state.Drill)
 }
 
-func (o Options) check() error {
+func (o Options) validate() error {
 	for _, part := range o.Only {
 		if name, isApplication := strings.CutPrefix(part, "application."); !isApplication || name == "" {
 			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not an application", part),
-				Detail: "A drill starts whole applications. requeen status lists them.", Remedy: "use -only=application.NAME"}
+				Detail: "A drill starts whole applications. requeen status lists them.",
+				Remedy: "use -only=application.NAME"}
 		}
 	}
 	if o.Keep && len(o.Only) == 0 {
-		return errKeepsOne
+		return errKeepNeedsOneApplication
 	}
 	return nil
 }
 
-var errKeepsOne = diag.Diagnostic{Severity: diag.Error, Summary: "-keep needs exactly one application",
+var errKeepNeedsOneApplication = diag.Diagnostic{Severity: diag.Error, Summary: "-keep needs exactly one application",
 	Detail: "The applications that it depends on are started automatically.",
 	Remedy: "name the application: -only=application.NAME"}
 
@@ -59,48 +60,51 @@ type ForwardedPort struct {
 
 // drillApplications drills the applications that -only names, one after the other.
 func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, id string, o Options) error {
-	takesApplications := func(b *state.Backup) bool {
+	hasApplications := func(b *state.Backup) bool {
 		return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found })
 	}
-	copies, err := open.Find(ctx, id, true, takesApplications, catalog.AnyBackup)
+	copies, err := open.Find(ctx, id, true, hasApplications, catalog.AnyBackup)
 	repo, b, err := open.BestCopy(copies, err, catalog.IsWhole)
 	if err != nil {
 		return err
 	}
-	contents, err := s.drillContents(ctx, repo.Name(), b)
+	contents, err := s.readBackupContents(ctx, repo.Name(), b)
 	if err != nil {
 		return err
 	}
-	held := contents.Applications()
+	available := contents.Applications()
 	for _, part := range o.Only {
-		if !state.Includes([]string{part}, held...) {
+		if !state.Includes([]string{part}, available...) {
 			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " does not hold " + part,
-				Detail: "It holds " + cmp.Or(words.Few(held, 50), "no application") + ".",
-				Remedy: words.DidYouMean(part, state.ApplicationParts(held), "name one of those, or another backup: requeen backup list")}
+				Detail: "It holds " + cmp.Or(words.Few(available, 50), "no application") + ".",
+				Remedy: words.DidYouMean(part, state.ApplicationParts(available),
+					"name one of those, or another backup: requeen backup list")}
 		}
 	}
-	names := lists.Filter(held, func(name string) bool { return state.Includes(o.Only, name) })
+	names := lists.Filter(available, func(name string) bool { return state.Includes(o.Only, name) })
 	if o.Keep && len(names) > 1 {
-		return errKeepsOne
+		return errKeepNeedsOneApplication
 	}
 	if block := s.Config().Backup(b.Backup); block != nil && !o.Keep {
 		for _, e := range block.Expect {
-			if !slices.Contains(held, e.Application) {
-				_, _ = fmt.Fprintf(s.Err, "Warning: expect %q checks nothing, because backup %s has no such application. Use one of: %s\n", e.Application, b.ID, words.Few(held, 50))
+			if !slices.Contains(available, e.Application) {
+				_, _ = fmt.Fprintf(s.Err,
+					"Warning: expect %q checks nothing, because backup %s has no such application. Use one of: %s\n",
+					e.Application, b.ID, words.Few(available, 50))
 			}
 		}
 	}
 	var status error
 	for _, name := range names {
-		q := applicationDrill{Backup: b, Repository: repo.Name(), Application: name, On: o.On}
+		request := drillRequest{Backup: b, Repository: repo.Name(), Application: name, On: o.On}
 		wasKept := false
 		if o.Keep {
-			q.keep = func(d *drillRun) { wasKept, status = true, d.serve(ctx) }
+			request.keepRunning = func(d *drillRun) { wasKept, status = true, d.forwardPorts(ctx) }
 		} else { // -keep skips the page check, since an old backup's page need not contain today's text
 			expected := s.Config().Backup(b.Backup).Expectation(name)
-			q.Path, q.Text = expected.Path, expected.Text
+			request.Path, request.Text = expected.Path, expected.Text
 		}
-		proof, err := s.drillApplication(ctx, q)
+		proof, err := s.drillApplication(ctx, request)
 		if wasKept { // Ctrl-C is the normal way to end -keep
 			return status
 		} else if err != nil {
@@ -109,14 +113,14 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 		if !o.Keep {
 			s.recordProof(ctx, repo, proof)
 		}
-		status = cmp.Or(s.showProof(DrillLine{Proof: proof}), status)
+		status = cmp.Or(s.printResult(DrillLine{Proof: proof}), status)
 	}
 	return status
 }
 
 // printResult prints the result of an application's drill. It returns an error with the exit status unless the
 // application is proved.
-func (s *Driller) showProof(p DrillLine) (status error) {
+func (s *Driller) printResult(p DrillLine) (status error) {
 	text := "starts; its content was not checked"
 	if p.Checked != "" {
 		text = "is proved: " + p.Checked
@@ -148,10 +152,10 @@ func (s *Driller) showProof(p DrillLine) (status error) {
 
 // forwardPorts forwards the ports of the test copy to this machine, prints the result, and waits until ctx is done or
 // the sandbox stops.
-func (d *drillRun) serve(ctx context.Context) error {
+func (d *drillRun) forwardPorts(ctx context.Context) error {
 	line := DrillLine{Proof: d.proof}
 	// the drill's result explains a sandbox that does not answer
-	listening, _ := d.world.Drills.Listening(ctx, d.proof.Node)
+	listening, _ := d.sandboxEffects.Drills.Listening(ctx, d.proof.Node)
 	for _, w := range d.subject.Workloads {
 		for _, port := range listening[w.ID()] {
 			address, err := host.Forward(ctx, d.dialer(w.Name, port))
@@ -161,7 +165,7 @@ func (d *drillRun) serve(ctx context.Context) error {
 			line.Ports = append(line.Ports, ForwardedPort{w.Name, port, address})
 		}
 	}
-	status := d.outer.showProof(line)
+	status := d.driller.printResult(line)
 	if len(line.Ports) == 0 {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "The test copy was not kept",
 			Detail: "No container of " + d.Application + " listens on a TCP port.",

@@ -32,49 +32,51 @@ import (
 )
 
 // drillProblem is the reason why a drill did not prove an application. A nil *drillProblem means that the drill passed.
-type objection struct {
-	result       string                // state.ProofFailed or state.NotJudged
-	reason       string                // stored unencrypted, so it must not contain log lines or file names
-	isCertain    bool                  // the sandbox can't have caused the failure
-	isIncomplete bool                  // a part of the application is missing from the backup
-	culprits     []drill.DrillWorkload // the workloads that failed
-	log          []string
+type drillProblem struct {
+	result          string                // state.ProofFailed or state.NotJudged
+	reason          string                // stored unencrypted, so it must not contain log lines or file names
+	isCertain       bool                  // the sandbox can't have caused the failure
+	isIncomplete    bool                  // a part of the application is missing from the backup
+	failedWorkloads []drill.DrillWorkload // the workloads that failed
+	log             []string
 }
 
-func notJudged(format string, args ...any) *objection {
-	return &objection{result: state.NotJudged, reason: fmt.Sprintf(format, args...)}
+func notJudged(format string, args ...any) *drillProblem {
+	return &drillProblem{result: state.NotJudged, reason: fmt.Sprintf(format, args...)}
 }
 
-func certainFailure(reason string, log ...string) *objection {
-	return &objection{result: state.ProofFailed, reason: reason, isCertain: true, log: log}
+func certainFailure(reason string, log ...string) *drillProblem {
+	return &drillProblem{result: state.ProofFailed, reason: reason, isCertain: true, log: log}
 }
 
-func failureOf(reason string, culprits ...drill.DrillWorkload) *objection {
-	return &objection{result: state.ProofFailed, reason: reason, culprits: culprits}
+func workloadFailure(reason string, culprits ...drill.DrillWorkload) *drillProblem {
+	return &drillProblem{result: state.ProofFailed, reason: reason, failedWorkloads: culprits}
 }
 
-func isDamage(err error) bool {
-	return errors.Is(err, repoerr.ErrDigest) || errors.As(err, new(*contents.DamagedError)) || terminal.Explain(err)[0].Code == diag.BackupDamaged
+func isBackupDamage(err error) bool {
+	return errors.Is(err, repoerr.ErrDigest) || errors.As(err, new(*contents.DamagedError)) ||
+		terminal.Explain(err)[0].Code == diag.BackupDamaged
 }
 
 // readProblem converts an error from reading a backup. Damage is a certain failure, and any other error leaves the
 // application not judged.
-func unopened(err error) *objection {
-	if isDamage(err) {
+func readProblem(err error) *drillProblem {
+	if isBackupDamage(err) {
 		return certainFailure("the backup is damaged", workspace.DescribeError(err))
 	}
 	return notJudged("the backup can't be read: %s", workspace.DescribeError(err))
 }
 
 // problemBeforeStart returns a problem that is evident from the backup alone, without starting a sandbox, or nil.
-func (d *drillRun) obstacle() *objection {
+func (d *drillRun) problemBeforeStart() *drillProblem {
 	switch s := d.subject; {
 	case len(s.Missing) > 0:
-		return &objection{result: state.ProofFailed, reason: "the backup does not contain " + words.Some(s.Missing),
+		return &drillProblem{result: state.ProofFailed, reason: "the backup does not contain " + words.Some(s.Missing),
 			isCertain: true, isIncomplete: true}
 	case len(s.Unstored) > 0:
-		return notJudged(`a drill can't reach a registry, and the backup does not hold %s. To store all images: applications { images = "all" }`, words.Some(s.Unstored))
-	case slices.Contains(d.applications(), d.Application):
+		return notJudged(`a drill can't reach a registry, and the backup does not hold %s. `+
+			`To store all images: applications { images = "all" }`, words.Some(s.Unstored))
+	case slices.Contains(d.startedApplications(), d.Application):
 		return nil
 	case len(s.NotStarted) > 0:
 		return notJudged("%s", words.Some(s.NotStarted))
@@ -83,8 +85,8 @@ func (d *drillRun) obstacle() *objection {
 }
 
 // restoreProblem converts the error of a failed restore in the sandbox to the drill's problem.
-func (d *drillRun) unrestored(ctx context.Context, err error) *objection {
-	told := terminal.Explain(err)[0]
+func (d *drillRun) restoreProblem(ctx context.Context, err error) *drillProblem {
+	diagnostic := terminal.Explain(err)[0]
 	notBack, hasFinished := errors.AsType[*apply.NotBackError](err)
 	down := lists.Filter(d.subject.Workloads, func(w drill.DrillWorkload) bool {
 		isSame := func(o journal.Workload) bool {
@@ -92,33 +94,33 @@ func (d *drillRun) unrestored(ctx context.Context, err error) *objection {
 		}
 		return hasFinished && slices.ContainsFunc(notBack.Down, isSame)
 	})
-	found := failureOf("its restore did not finish")
+	found := workloadFailure("its restore did not finish")
 	switch names := lists.Map(down, func(w drill.DrillWorkload) string { return w.Name }); {
-	case told.Code == diag.ServicesDown && len(down) > 0:
-		found = failureOf(words.Some(names)+words.Plural(len(names), " does", " do")+" not start", down...)
+	case diagnostic.Code == diag.ServicesDown && len(down) > 0:
+		found = workloadFailure(words.Some(names)+words.Plural(len(names), " does", " do")+" not start", down...)
 	case hasFinished && len(notBack.Members) > 0:
-		found = d.unserved(notBack.Members)
-	case told.Code == diag.NoRoom:
+		found = d.storeMemberProblem(notBack.Members)
+	case diagnostic.Code == diag.NoRoom:
 		found = notJudged("%s has too little free space", d.proof.Node)
-	case isDamage(err):
-		found = unopened(err)
+	case isBackupDamage(err):
+		found = readProblem(err)
 	default:
-		if err := d.verifyStored(ctx); err != nil {
-			found = unopened(err)
+		if err := d.verifyStoredData(ctx); err != nil {
+			found = readProblem(err)
 		}
 	}
-	found.log = strings.Split(dockerAdvice.ReplaceAllString(told.Detail, ""), "\n")
+	found.log = strings.Split(adviceCommandPattern.ReplaceAllString(diagnostic.Detail, ""), "\n")
 	return found
 }
 
 // adviceCommandPattern matches the commands that a restore's messages recommend. A drill removes them, because they
 // would act on production.
-var dockerAdvice = regexp.MustCompile(`[.;] [^.;\n]*: (docker|requeen) .*`)
+var adviceCommandPattern = regexp.MustCompile(`[.;] [^.;\n]*: (docker|requeen) .*`)
 
 // verifyStoredData returns an error if the application's data in the backup is damaged, or the repository can't be
 // reached.
-func (d *drillRun) verifyStored(ctx context.Context) error {
-	repo, err := repository.Open(ctx, d.outer.Effects().Repositories[d.Repository])
+func (d *drillRun) verifyStoredData(ctx context.Context) error {
+	repo, err := repository.Open(ctx, d.driller.Effects().Repositories[d.Repository])
 	if err != nil {
 		return err
 	}
@@ -138,17 +140,19 @@ func (d *drillRun) verifyStored(ctx context.Context) error {
 }
 
 // defaultCheckTimeout is how long a running application may take to listen and answer, unless service_timeout is set.
-const checkPatience = 2 * time.Minute
+const defaultCheckTimeout = 2 * time.Minute
 
-func (d *drillRun) patience() time.Duration {
-	return cmp.Or(cluster.RecoveryRules(d.outer.Config()).ServiceTimeout, checkPatience)
+func (d *drillRun) checkTimeout() time.Duration {
+	return cmp.Or(cluster.RecoveryRules(d.driller.Config()).ServiceTimeout, defaultCheckTimeout)
 }
 
 // retryCheck repeats check until it passes, fails for good, the sandbox stops or the timeout expires. It returns the
 // last problem, or nil.
-func (d *drillRun) await(ctx context.Context, patience time.Duration, check func() *objection) (found *objection) {
-	deadline := time.Now().Add(patience)
-	shown := ""
+func (d *drillRun) retryCheck(
+	ctx context.Context, timeout time.Duration, check func() *drillProblem,
+) (found *drillProblem) {
+	deadline := time.Now().Add(timeout)
+	shownReason := ""
 	// The caller checks the context's error.
 	_ = health.Poll(ctx, workspace.SystemClock{}, deadline, time.Second, func() (bool, error) {
 		found = check()
@@ -160,13 +164,13 @@ func (d *drillRun) await(ctx context.Context, patience time.Duration, check func
 		if found == nil {
 			return true, nil
 		}
-		if found.result == state.ProofFailed && len(found.culprits) == 0 { // no workload could still recover
+		if found.result == state.ProofFailed && len(found.failedWorkloads) == 0 { // no workload could still recover
 			return true, nil
 		}
-		hasWaitedLong := time.Until(deadline) < patience-10*time.Second
-		if found.reason != shown && hasWaitedLong {
-			shown = found.reason
-			d.progress("  waiting up to %s: %s", words.Span(time.Until(deadline).Round(time.Second)), shown)
+		hasWaitedLong := time.Until(deadline) < timeout-10*time.Second
+		if found.reason != shownReason && hasWaitedLong {
+			shownReason = found.reason
+			d.printProgress("  waiting up to %s: %s", words.Span(time.Until(deadline).Round(time.Second)), shownReason)
 		}
 		return false, nil
 	})
@@ -174,7 +178,7 @@ func (d *drillRun) await(ctx context.Context, patience time.Duration, check func
 }
 
 // pendingCheckFor returns the health check for a workload in the sandbox, which requires one running replica.
-func (d *drillRun) debtOf(w drill.DrillWorkload) state.Debt {
+func (d *drillRun) pendingCheckFor(w drill.DrillWorkload) state.Debt {
 	if w.Kind == state.ContainerPart {
 		// The restore has already compared the container's health while it waited.
 		return state.Debt{Name: w.Name, Node: d.proof.Node, MayBeUnhealthy: true}
@@ -184,40 +188,40 @@ func (d *drillRun) debtOf(w drill.DrillWorkload) state.Debt {
 
 // checkApplication checks once that the workloads run and listen on their ports, that the databases have their rows,
 // and that the expected page is served. It returns the first problem, or nil.
-func (d *drillRun) check(ctx context.Context) *objection {
-	findings, unlisted := d.inside.JudgeOnce(ctx, lists.Map(d.subject.Workloads, d.debtOf))
-	listening, err := d.world.Drills.Listening(ctx, d.proof.Node)
+func (d *drillRun) checkApplication(ctx context.Context) *drillProblem {
+	findings, unlisted := d.checker.JudgeOnce(ctx, lists.Map(d.subject.Workloads, d.pendingCheckFor))
+	listening, err := d.sandboxEffects.Drills.Listening(ctx, d.proof.Node)
 	if err := errors.Join(unlisted, err); err != nil {
 		return notJudged("the sandbox does not answer: %s", workspace.DescribeError(err))
 	}
 	for _, w := range d.subject.Workloads {
-		if lists.Find(findings, func(f health.Finding) bool { return f.ID() == d.debtOf(w).ID() }).Running == 0 {
-			return failureOf(w.Name+" does not stay up", w)
+		if lists.Find(findings, func(f health.Finding) bool { return f.ID() == d.pendingCheckFor(w).ID() }).Running == 0 {
+			return workloadFailure(w.Name+" does not stay up", w)
 		}
 		for _, port := range d.Backup.Listening[w.ID()] {
 			if !slices.Contains(listening[w.ID()], port) {
-				return failureOf(fmt.Sprintf("%s does not listen on port %d", w.Name, port), w)
+				return workloadFailure(fmt.Sprintf("%s does not listen on port %d", w.Name, port), w)
 			}
 		}
 	}
-	if found := d.checkRows(ctx, ""); found != nil {
+	if found := d.compareRowCounts(ctx, ""); found != nil {
 		return found
 	}
 	return d.checkPage(ctx, listening)
 }
 
 // checkPage returns nil if any port of the application serves the expected page, or if no page is expected.
-func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *objection {
+func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *drillProblem {
 	if d.Path == "" && d.Text == "" {
 		return nil
 	}
 	own := lists.Filter(d.subject.Workloads, func(w drill.DrillWorkload) bool { return w.Owner == d.Application })
-	found := failureOf("no port serves the expected page")
+	found := workloadFailure("no port serves the expected page")
 	for _, w := range own {
 		for _, port := range listening[w.ID()] {
 			err := fetchPage(ctx, d.dialer(w.Name, port), d.Path, d.Text)
 			if err == nil {
-				d.progress("  port %d of %s serves the expected page", port, w.Name)
+				d.printProgress("  port %d of %s serves the expected page", port, w.Name)
 				return nil
 			}
 			if !w.IsDatabase {
@@ -225,7 +229,7 @@ func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *ob
 			}
 		}
 		if !w.IsDatabase {
-			found.culprits = append(found.culprits, w)
+			found.failedWorkloads = append(found.failedWorkloads, w)
 		}
 	}
 	return found
@@ -234,7 +238,7 @@ func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *ob
 // dialer returns a function that connects to a port of the named workload's current container.
 func (d *drillRun) dialer(name string, port int) func(context.Context) (net.Conn, error) {
 	return func(ctx context.Context) (net.Conn, error) {
-		running, err := d.world.Drills.RunningContainers(ctx, d.proof.Node)
+		running, err := d.sandboxEffects.Drills.RunningContainers(ctx, d.proof.Node)
 		if len(running[name]) == 0 {
 			return nil, errors.Join(err, errors.New(name+" is not running"))
 		}
@@ -249,7 +253,8 @@ func fetchPage(ctx context.Context, dial func(context.Context) (net.Conn, error)
 	defer cancel()
 	connect := func(context.Context, string, string) (net.Conn, error) { return dial(ctx) }
 	jar, _ := cookiejar.New(nil) // New can't fail without options
-	client := http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true, DialContext: connect, DialTLSContext: connect},
+	client := http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true, DialContext: connect,
+		DialTLSContext: connect},
 		CheckRedirect: func(next *http.Request, earlier []*http.Request) error {
 			next.Header.Set("X-Forwarded-Proto", next.URL.Scheme)
 			if len(earlier) >= 10 {
@@ -257,7 +262,8 @@ func fetchPage(ctx context.Context, dial func(context.Context) (net.Conn, error)
 			}
 			return nil
 		}}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost/"+strings.TrimPrefix(path, "/"), nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost/"+strings.TrimPrefix(path, "/"),
+		nil)
 	if err != nil {
 		return err
 	}
@@ -278,7 +284,7 @@ func fetchPage(ctx context.Context, dial func(context.Context) (net.Conn, error)
 
 // reviewResult returns the final problem of an attempt, or nil. It adds the failed workloads' logs, and changes the
 // result to "not judged" if the sandbox may have caused a failure, or if the application started from suspect data.
-func (d *drillRun) weigh(ctx context.Context, found *objection) *objection {
+func (d *drillRun) reviewResult(ctx context.Context, found *drillProblem) *drillProblem {
 	suspect := lists.Pointer(d.subject.Backup.Data, (*state.BackupData).IsSuspect)
 	if found == nil && suspect != nil {
 		return notJudged("it starts, but its copy of %s is at risk (%s)", suspect.ID(), diag.DataShrunk)
@@ -288,15 +294,15 @@ func (d *drillRun) weigh(ctx context.Context, found *objection) *objection {
 		if shortage := d.sandbox.Shortage(); shortage != "" {
 			return notJudged("%s", shortage)
 		}
-		for _, w := range found.culprits {
-			logs[w.Name] = d.world.Drills.LastLines(ctx, d.proof.Node, w.Name)
+		for _, w := range found.failedWorkloads {
+			logs[w.Name] = d.sandboxEffects.Drills.LastLines(ctx, d.proof.Node, w.Name)
 		}
 	}
-	return weighed(found, logs, d.subject.NotStarted)
+	return discountSandboxCauses(found, logs, d.subject.NotStarted)
 }
 
 // networkErrorPattern matches the log lines of a program that can't resolve or reach a host.
-var offline = regexp.MustCompile(`(?i)network is unreachable|network unreachable|ENETUNREACH|EAI_AGAIN|` +
+var networkErrorPattern = regexp.MustCompile(`(?i)network is unreachable|network unreachable|ENETUNREACH|EAI_AGAIN|` +
 	`temporary failure (in name resolution|resolving)|could not be resolved|no such host|server misbehaving|` +
 	`could not resolve (host|address)|host not found in|` +
 	`(\[Errno -3\]|(getaddrinfo|to address|resolve).*:) Try again|UnknownHostException|bad address '`)
@@ -304,42 +310,42 @@ var offline = regexp.MustCompile(`(?i)network is unreachable|network unreachable
 // discountSandboxCauses adds the logs of the failed workloads to a problem, and changes its result to "not judged" if
 // the limits of the sandbox may explain every failure. notStarted describes the workloads that a drill can't start. If
 // there are any, even a drill without problems is not judged.
-func weighed(found *objection, logs map[string][]string, notStarted []string) *objection {
+func discountSandboxCauses(found *drillProblem, logs map[string][]string, notStarted []string) *drillProblem {
 	if found == nil && len(notStarted) > 0 {
 		return notJudged("%s. The rest started", words.Some(notStarted))
 	}
-	if found == nil || len(found.culprits) == 0 {
+	if found == nil || len(found.failedWorkloads) == 0 {
 		return found
 	}
-	var excuses []string
-	for _, w := range found.culprits {
+	var sandboxCauses []string
+	for _, w := range found.failedWorkloads {
 		prefixed := lists.Map(logs[w.Name], func(line string) string { return w.Name + " | " + line })
 		found.log = append(found.log, prefixed...)
 		switch {
 		case len(w.Without) > 0:
-			excuses = append(excuses, w.Name+" may need "+words.Some(w.Without))
+			sandboxCauses = append(sandboxCauses, w.Name+" may need "+words.Some(w.Without))
 		case w.IsDatabase:
 			found.isCertain = true
 		case len(notStarted) > 0:
-			excuses = append(excuses, words.Some(notStarted))
-		case slices.ContainsFunc(logs[w.Name], offline.MatchString):
-			excuses = append(excuses, w.Name+" needs the internet, or a host outside the drill")
+			sandboxCauses = append(sandboxCauses, words.Some(notStarted))
+		case slices.ContainsFunc(logs[w.Name], networkErrorPattern.MatchString):
+			sandboxCauses = append(sandboxCauses, w.Name+" needs the internet, or a host outside the drill")
 		}
 	}
-	if len(excuses) == len(found.culprits) {
+	if len(sandboxCauses) == len(found.failedWorkloads) {
 		found.result = state.NotJudged
-		found.reason += ": " + words.Some(lists.Set(excuses))
+		found.reason += ": " + words.Some(lists.Set(sandboxCauses))
 	}
 	return found
 }
 
 // setResult fills in the drill's proof from its final problem. nil means that the application is proved.
-func (d *drillRun) conclude(found *objection) {
+func (d *drillRun) setResult(found *drillProblem) {
 	p := &d.proof
 	if found == nil {
 		p.Result = state.Proved
-		p.Checked = d.checked()
-		p.Took = d.outer.Now().Sub(p.At).Round(time.Millisecond)
+		p.Checked = d.describeCheckedContent()
+		p.Took = d.driller.Now().Sub(p.At).Round(time.Millisecond)
 		return
 	}
 	p.Result = found.result

@@ -25,20 +25,20 @@ func TestTheSandboxExcusesOnlyItsOwnFailures(t *testing.T) {
 	web.Name, db.Name, db.IsDatabase, proxy.Without = "web", "db", true, []string{"/var/run/docker.sock"}
 	logs := map[string][]string{"web": {"getaddrinfo EAI_AGAIN private"}, "db": {"private: network is unreachable"}}
 	for name, c := range map[string]struct {
-		found      *objection
+		found      *drillProblem
 		notStarted []string
 		result     string
 		isCertain  bool
 	}{
-		"a crash":                 {failureOf("down", worker), nil, state.ProofFailed, false},
-		"the internet":            {failureOf("down", web), nil, state.NotJudged, false},
-		"the socket":              {failureOf("down", proxy), nil, state.NotJudged, false},
-		"a crashed neighbour":     {failureOf("down", web, worker), nil, state.ProofFailed, false},
-		"a database":              {failureOf("down", web, db), []string{"vpn"}, state.ProofFailed, true},
-		"a privileged neighbour":  {failureOf("down", worker), []string{"vpn"}, state.NotJudged, false},
+		"a crash":                 {workloadFailure("down", worker), nil, state.ProofFailed, false},
+		"the internet":            {workloadFailure("down", web), nil, state.NotJudged, false},
+		"the socket":              {workloadFailure("down", proxy), nil, state.NotJudged, false},
+		"a crashed neighbour":     {workloadFailure("down", web, worker), nil, state.ProofFailed, false},
+		"a database":              {workloadFailure("down", web, db), []string{"vpn"}, state.ProofFailed, true},
+		"a privileged neighbour":  {workloadFailure("down", worker), []string{"vpn"}, state.NotJudged, false},
 		"only a part was started": {nil, []string{"vpn"}, state.NotJudged, false},
 	} {
-		if got := weighed(c.found, logs, c.notStarted); got.result != c.result || got.isCertain != c.isCertain || strings.Contains(got.reason, "private") {
+		if got := discountSandboxCauses(c.found, logs, c.notStarted); got.result != c.result || got.isCertain != c.isCertain || strings.Contains(got.reason, "private") {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -76,11 +76,11 @@ func TestABackupWithUnreadDataHasNotPassed(t *testing.T) {
 
 func TestRuinedDataProveNothing(t *testing.T) {
 	d := drillRun{subject: &drill.DrillSubject{Backup: state.Backup{Data: []state.BackupData{{Kind: state.DataVolume, Name: "db"}}}}}
-	if got := d.weigh(t.Context(), nil); got != nil {
+	if got := d.reviewResult(t.Context(), nil); got != nil {
 		t.Errorf("a good copy: %+v", got)
 	}
 	d.subject.Backup.Data[0].Suspect = "has 0 of 900 rows left"
-	if got := d.weigh(t.Context(), nil); got == nil || got.result != state.NotJudged {
+	if got := d.reviewResult(t.Context(), nil); got == nil || got.result != state.NotJudged {
 		t.Errorf("a ruined copy: %+v", got)
 	}
 }
@@ -91,9 +91,9 @@ func TestFailedRestoreIsJudgedWhateverItsWords(t *testing.T) {
 	}
 	d := drillRun{subject: &drill.DrillSubject{Workloads: []drill.DrillWorkload{
 		workload("service", "db"), workload("container", "db"), workload("service", "web"), workload("container", "cache")}}}
-	found := d.unrestored(t.Context(), &apply.RunError{Diag: diag.Diagnostic{Code: diag.ServicesDown, Detail: "Service web does not run"},
+	found := d.restoreProblem(t.Context(), &apply.RunError{Diag: diag.Diagnostic{Code: diag.ServicesDown, Detail: "Service web does not run"},
 		Err: &apply.NotBackError{Down: []journal.Workload{{Name: "db"}, {Name: "cache", Node: "m1"}}}})
-	if ids := lists.Map(found.culprits, drill.DrillWorkload.ID); found.result != state.ProofFailed || !slices.Equal(ids, []string{"service.db", "container.cache"}) {
+	if ids := lists.Map(found.failedWorkloads, drill.DrillWorkload.ID); found.result != state.ProofFailed || !slices.Equal(ids, []string{"service.db", "container.cache"}) {
 		t.Errorf("%s because of %q", found.result, ids)
 	}
 }
@@ -101,7 +101,7 @@ func TestFailedRestoreIsJudgedWhateverItsWords(t *testing.T) {
 func TestOnlyFailedLookupsCountAsOffline(t *testing.T) {
 	for line, want := range map[string]bool{"socket.gaierror: [Errno -3] Try again": true, "getaddrinfo failed: Try again": true,
 		`host not found in upstream "git"`: true, "wrong password: try again": false} {
-		if offline.MatchString(line) != want {
+		if networkErrorPattern.MatchString(line) != want {
 			t.Error(line)
 		}
 	}
@@ -110,8 +110,8 @@ func TestOnlyFailedLookupsCountAsOffline(t *testing.T) {
 func TestAProofNamesOnlyComparedContent(t *testing.T) {
 	compared := map[databaseKey]drill.Comparison{{application: "carts"}: {Keys: 500}, {application: "empty"}: {}, {application: "shop"}: {Tables: 1}}
 	for want, own := range map[string][]string{"": {"empty"}, "1 table and 500 keys of carts": {"shop", "carts"}} {
-		d := drillRun{applicationDrill: applicationDrill{Application: own[0], Path: "/"}, subject: &drill.DrillSubject{Own: own}, compared: compared}
-		if got := d.checked(); got != want {
+		d := drillRun{drillRequest: drillRequest{Application: own[0], Path: "/"}, subject: &drill.DrillSubject{Own: own}, rowComparisons: compared}
+		if got := d.describeCheckedContent(); got != want {
 			t.Errorf("%v: %q", own, got)
 		}
 	}

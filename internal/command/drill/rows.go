@@ -15,9 +15,10 @@ import (
 // rowCheck implements ports.Drill for the restore steps that compare row counts before any client can change them.
 type rowCheck struct {
 	*drillRun
-	shape               apply.Shape
-	clients, containers []string                // the database clients to hold back, and those of them that are standalone containers
-	abort               context.CancelCauseFunc // cancels the restore if the sandbox fails
+	shape      apply.Shape
+	clients    []string                // the database clients to hold back
+	containers []string                // the clients that are standalone containers
+	abort      context.CancelCauseFunc // cancels the restore if the sandbox fails
 }
 
 // planRowCheck adds the steps that compare row counts to a restore's plan, and returns the port that runs them. If the
@@ -27,32 +28,33 @@ func (d *drillRun) planRowCheck(p *plan.Plan, abort context.CancelCauseFunc) (*p
 	if len(c.clients) == 0 {
 		return p, nil
 	}
-	c.shape = apply.Shape{Cluster: p.Cluster, Node: d.proof.Node, Host: state.Host{MachineID: d.sandbox.Host().Target().Sandbox.ID}}
+	c.shape = apply.Shape{Cluster: p.Cluster, Node: d.proof.Node,
+		Host: state.Host{MachineID: d.sandbox.Host().Target().Sandbox.ID}}
 	p, c.containers = p.WithRowCheck(c.clients)
 	return p, c
 }
 
 func (c *rowCheck) HoldClients(ctx context.Context) error {
-	return c.abortOn(c.world.Drills.HoldServices(ctx, c.shape, c.clients))
+	return c.abortOnError(c.sandboxEffects.Drills.HoldServices(ctx, c.shape, c.clients))
 }
 
 // CheckRows compares the row counts while the clients are held back. SQLite files, and servers that can't be counted
 // without their clients, are left to the final check.
 func (c *rowCheck) CheckRows(ctx context.Context) {
 	// The final check reports any problem again.
-	c.await(ctx, c.patience()/2, func() *objection { return c.checkRows(ctx, state.SQLite) })
+	c.retryCheck(ctx, c.checkTimeout()/2, func() *drillProblem { return c.compareRowCounts(ctx, state.SQLite) })
 }
 
 func (c *rowCheck) StartClients(ctx context.Context) error {
-	err := c.world.Drills.HoldServices(ctx, c.shape, nil)
+	err := c.sandboxEffects.Drills.HoldServices(ctx, c.shape, nil)
 	if err == nil && len(c.containers) > 0 {
 		// The restore reports each container that is not running.
-		_, err = c.world.Scaling.StartContainers(ctx, c.shape, c.containers)
+		_, err = c.sandboxEffects.Scaling.StartContainers(ctx, c.shape, c.containers)
 	}
-	return c.abortOn(err)
+	return c.abortOnError(err)
 }
 
-func (c *rowCheck) abortOn(err error) error {
+func (c *rowCheck) abortOnError(err error) error {
 	if err != nil {
 		c.abort(err)
 	}
@@ -63,22 +65,23 @@ type databaseKey struct{ application, source, kind, name string }
 
 // compareRowCounts compares each database with the row counts in the backup, except for databases of skippedKind. It
 // returns the first problem, or nil. Each database is counted only once per attempt.
-func (d *drillRun) checkRows(ctx context.Context, skippedKind string) *objection {
+func (d *drillRun) compareRowCounts(ctx context.Context, skippedKind string) *drillProblem {
 	for _, held := range d.subject.Backup.Data {
 		for _, db := range held.Contents {
 			if db.Kind == skippedKind {
 				continue
 			}
 			key := databaseKey{held.Application, held.ID(), db.Kind, db.Name}
-			if _, isCounted := d.compared[key]; !isCounted {
-				c, err := d.world.Drills.CheckContents(ctx, d.proof.Node, held, db)
+			if _, isCounted := d.rowComparisons[key]; !isCounted {
+				c, err := d.sandboxEffects.Drills.CheckContents(ctx, d.proof.Node, held, db)
 				if err != nil {
-					return &objection{result: state.NotJudged, reason: "the tables of " + held.ID() + " can't be counted", log: []string{workspace.DescribeError(err)}}
+					return &drillProblem{result: state.NotJudged, reason: "the tables of " + held.ID() +
+						" can't be counted", log: []string{workspace.DescribeError(err)}}
 				}
-				d.compared[key] = c
+				d.rowComparisons[key] = c
 			}
-			if lack := d.compared[key].Lack; lack != "" {
-				return failureOf(lack) // not certain, because the backup counted the rows after it copied the data
+			if lack := d.rowComparisons[key].Lack; lack != "" {
+				return workloadFailure(lack) // not certain, because the backup counted the rows after it copied the data
 			}
 		}
 	}
@@ -87,14 +90,14 @@ func (d *drillRun) checkRows(ctx context.Context, skippedKind string) *objection
 
 // describeCheckedContent describes the content that a successful drill has verified, such as "14 tables and its page",
 // or returns "". The content of upstream applications does not count.
-func (d *drillRun) checked() string {
+func (d *drillRun) describeCheckedContent() string {
 	var parts []string
 	for _, name := range d.subject.Own {
 		counts, owner := map[string]int{}, ""
 		if name != d.Application {
 			owner = " of " + name
 		}
-		for db, c := range d.compared {
+		for db, c := range d.rowComparisons {
 			store := d.subject.Backup.ReplicatedStoreOf(db.source)
 			// The members of a replicated store have the same data, so only the first one counts.
 			isDuplicate := store != nil && store.IsShown() && store[0].ID() != db.source

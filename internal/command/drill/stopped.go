@@ -9,7 +9,7 @@ import (
 // StoppedDatabaseSources returns the IDs of the sources that contain a database whose server was stopped during the
 // backup. The backup does not record how to start such a server. Only sources that applications {} found are
 // considered, because servers are not detected in other sources.
-func StoppedDatabases(b state.Backup) (sources []string) {
+func StoppedDatabaseSources(b state.Backup) (sources []string) {
 	served := map[string]bool{} // keyed by the instance's mark, because several sources may contain the same database
 	for _, d := range b.Data {
 		for _, i := range d.Instances {

@@ -19,7 +19,7 @@ func Name(cfg *schema.Config, n state.SwarmNode) string {
 // Login returns the likely connection to a swarm node that the configuration does not declare yet: the node's address,
 // with the login of the most similar declared node. The SSH host is empty if the swarm knows no address.
 func Login(cfg *schema.Config, n state.SwarmNode) schema.Connection {
-	model := loginModel(cfg, n)
+	model := mostSimilarNode(cfg, n)
 	like := model.Connection
 	target := schema.Target{User: like.SSH.User, Host: new(maker).address(n, state.Host{})}
 	c := schema.Connection{SSH: target, Become: like.Become, Timeout: like.Timeout}
@@ -38,13 +38,13 @@ func OtherPort(cfg *schema.Config, n state.SwarmNode) int {
 	if Login(cfg, n).SSH.Port != 0 {
 		return 0
 	}
-	return loginModel(cfg, n).Connection.SSH.Port
+	return mostSimilarNode(cfg, n).Connection.SSH.Port
 }
 
-// loginModel returns the declared node whose login a new node most likely shares.
-func loginModel(cfg *schema.Config, n state.SwarmNode) (model schema.Node) {
+// mostSimilarNode returns the declared node whose login a new node most likely shares.
+func mostSimilarNode(cfg *schema.Config, n state.SwarmNode) (model schema.Node) {
 	for _, other := range cfg.Nodes {
-		if likeness(other, n) > likeness(model, n) {
+		if loginSimilarity(other, n) > loginSimilarity(model, n) {
 			model = other
 		}
 	}
@@ -53,7 +53,7 @@ func loginModel(cfg *schema.Config, n state.SwarmNode) (model schema.Node) {
 
 // loginSimilarity scores how likely a new swarm node is to use the same login as a declared node. A higher score is
 // more likely, and 0 means that the declared node has no SSH connection.
-func likeness(declared schema.Node, n state.SwarmNode) int {
+func loginSimilarity(declared schema.Node, n state.SwarmNode) int {
 	if declared.Connection.SSH.Host == "" {
 		return 0
 	}

@@ -89,8 +89,8 @@ type Adopted struct {
 func Config(in Input) Adopted {
 	m := &maker{in: in, out: Adopted{Config: &schema.Config{}, Comments: map[string]string{}, IDs: map[string]string{}}}
 	if in.FromDisks {
-		m.in.Swarm = m.swarmOnDisks()
-		m.clusterOnDisks()
+		m.in.Swarm = m.swarmFromDisks()
+		m.declareClusterFromDisks()
 	} else {
 		m.cluster()
 	}
@@ -207,8 +207,8 @@ func (m *maker) repository() {
 		Applications: &schema.Applications{Images: schema.ImagesLocal, Timeout: schema.DefaultDataTimeout}}}
 	m.comment("backup "+backupName, "applications {} backs up the volumes, bind mounts and images that services and\n"+
 		"containers use, as found at each run. To leave some out: exclude = [\"volume.NAME\"]")
-	m.incremental(&m.out.Config.Backups[0])
-	m.nights(&m.out.Config.Backups[0])
+	m.configureIncremental(&m.out.Config.Backups[0])
+	m.configureUnattendedRuns(&m.out.Config.Backups[0])
 }
 
 // recovery allows every kind of recovery, so that none begins with an edit.

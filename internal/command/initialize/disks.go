@@ -38,10 +38,10 @@ func HasManagerState(h *state.Host) bool {
 // swarmFromDisks reconstructs the swarm of the node FromID from the hosts' disks: its ID, and each node's role,
 // hostname and address. It omits values that may be outdated on a disk, such as labels, so that a plan recovers the
 // swarm and changes nothing else.
-func (m *maker) swarmOnDisks() state.Swarm {
+func (m *maker) swarmFromDisks() state.Swarm {
 	from := m.in.Hosts[m.in.FromID]
 	s := state.Swarm{ID: SwarmID(&from)}
-	entries := m.entriesOnDisks(s.ID)
+	entries := m.nodesFromDisks(s.ID)
 	// A node that rejoined has left an old entry with the same address. The entry that its host confirms sorts first.
 	rank := func(n state.SwarmNode) int {
 		switch {
@@ -64,7 +64,8 @@ func (m *maker) swarmOnDisks() state.Swarm {
 			m.warn("A node is left out", fmt.Sprintf("No host's disk records the address of the %s.", describe(n)),
 				"Add a node block for it after the recovery.")
 		case SwarmID(&h) != "" && SwarmID(&h) != s.ID:
-			m.warn("A node is left out", fmt.Sprintf("The host of the %s is now in another swarm, %s.", describe(n), SwarmID(&h)),
+			m.warn("A node is left out", fmt.Sprintf("The host of the %s is now in another swarm, %s.", describe(n),
+				SwarmID(&h)),
 				"If that is the swarm that you want, run init again with -from set to that host, and a different -out.")
 		case h.Fresh() && !n.Votes(): // the node has left, and the quorum does not depend on it
 		default:
@@ -77,7 +78,7 @@ func (m *maker) swarmOnDisks() state.Swarm {
 
 // nodesFromDisks returns the swarm's nodes according to the most advanced raft log on the hosts. If no log can be read,
 // it returns the managers that the hosts last knew.
-func (m *maker) entriesOnDisks(swarmID string) []state.SwarmNode {
+func (m *maker) nodesFromDisks(swarmID string) []state.SwarmNode {
 	var furthest state.SwarmDir
 	var known []state.Peer
 	for _, id := range slices.Sorted(maps.Keys(m.in.Hosts)) {
@@ -88,7 +89,7 @@ func (m *maker) entriesOnDisks(swarmID string) []state.SwarmNode {
 		known = append(known, h.SwarmDir.Managers...)
 		log := h.SwarmDir.Raft
 		hasMembers := log != nil && len(log.Members) > 0
-		if hasMembers && isFurther(log, furthest.Raft) {
+		if hasMembers && isMoreAdvanced(log, furthest.Raft) {
 			furthest = h.SwarmDir
 		}
 	}
@@ -114,13 +115,13 @@ func (m *maker) entriesOnDisks(swarmID string) []state.SwarmNode {
 }
 
 // isMoreAdvanced reports whether a raft log has a later term and index than other, which may be nil.
-func isFurther(log, other *state.RaftReport) bool {
+func isMoreAdvanced(log, other *state.RaftReport) bool {
 	return other == nil || cmp.Or(cmp.Compare(log.Term, other.Term), cmp.Compare(log.Index, other.Index)) > 0
 }
 
 // declareClusterFromDisks adds the cluster block for a swarm that does not answer, using only what the hosts' disks
 // show.
-func (m *maker) clusterOnDisks() {
+func (m *maker) declareClusterFromDisks() {
 	c := schema.Cluster{Name: m.in.Name, ID: m.in.Swarm.ID, StrictStatus: true}
 	for _, h := range m.in.Hosts {
 		if h.SwarmDir.Locked && SwarmID(&h) == c.ID {
@@ -132,7 +133,7 @@ func (m *maker) clusterOnDisks() {
 
 // warnManagerHasLeft warns that a recovery will rejoin a manager that has left the swarm, but still counts towards its
 // quorum.
-func (m *maker) warnOfLeftManager(name string) {
+func (m *maker) warnManagerHasLeft(name string) {
 	m.comment("node "+name, "It has left the swarm.")
 	m.warn("A manager has left the swarm",
 		fmt.Sprintf("%s is not in any swarm, but still counts towards the quorum. The recovery will rejoin it.", name),

@@ -10,10 +10,11 @@ import (
 
 // configureIncremental enables incremental storage for a backup block if restic can run on this machine and on every
 // host that answered. Otherwise it adds a comment that explains what is missing.
-func (m *maker) incremental(b *schema.Backup) {
+func (m *maker) configureIncremental(b *schema.Backup) {
 	block := "backup " + b.Name
-	if lack := m.resticLack(); lack.Exists() {
-		m.comment(block, "Each backup is a full copy, because "+lack.Reason+".\n"+lack.Remedy+"\nThen add this line to the block, to store only what has changed:\n  incremental = true")
+	if lack := m.findResticProblem(); lack.Exists() {
+		m.comment(block, "Each backup is a full copy, because "+lack.Reason+".\n"+lack.Remedy+
+			"\nThen add this line to the block, to store only what has changed:\n  incremental = true")
 		return
 	}
 	b.Incremental, b.Applications.PauseMax = true, schema.DefaultPauseMax
@@ -26,7 +27,7 @@ func (m *maker) incremental(b *schema.Backup) {
 
 // findResticProblem returns the first reason why restic can't run on an observed host or on this machine, if there is
 // one.
-func (m *maker) resticLack() state.ResticLack {
+func (m *maker) findResticProblem() state.ResticLack {
 	for _, name := range slices.Sorted(maps.Keys(m.out.IDs)) {
 		h := m.in.Hosts[m.out.IDs[name]]
 		h.Name = name

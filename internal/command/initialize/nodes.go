@@ -100,7 +100,7 @@ func (m *maker) node(name string, n state.SwarmNode) {
 	if !m.in.FromDisks {
 		out.Labels = m.labels(name, n)
 	} else if h.Fresh() {
-		m.warnOfLeftManager(name)
+		m.warnManagerHasLeft(name)
 	}
 	m.out.IDs[name] = n.ID
 	if out.Address == "" {

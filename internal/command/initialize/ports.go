@@ -12,7 +12,9 @@ import (
 // Observe observes more nodes by calling look, and adds the result to the input. ids maps their names to their node
 // IDs. A node that does not answer on the port of From is also tried on ssh's default port, because the port of From
 // may be forwarded.
-func (in *Input) Observe(nodes []schema.Node, ids map[string]string, look func([]schema.Node) (*state.State, error)) error {
+func (in *Input) Observe(
+	nodes []schema.Node, ids map[string]string, look func([]schema.Node) (*state.State, error),
+) error {
 	observed, err := look(nodes)
 	if err != nil {
 		return err

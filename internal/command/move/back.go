@@ -20,19 +20,19 @@ import (
 )
 
 // StopNew implements CutOverSteps.
-func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
+func (c *cutOverRun) StopNew(ctx context.Context, m *state.Move) error {
 	c.beginReturn(ctx, m)
-	c.hadStarted = true
-	side := c.sideOf(document.StageStart, m.Whole)
-	st, err := side.observe(ctx)
+	c.hadStartedNewNodes = true
+	view := c.viewForStage(document.StageStart, m.Whole)
+	st, err := view.observe(ctx)
 	if err != nil {
 		return err
 	}
 	var reached []string
 	for _, name := range m.Targets() {
-		if answers(st, name) {
+		if dockerAnswers(st, name) {
 			reached = append(reached, name)
-		} else if !slices.Contains(c.areOff, name) {
+		} else if !slices.Contains(c.offNodes, name) {
 			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Node: name,
 				Summary: "Docker on " + name + " does not answer, so the applications may still be running there",
 				Detail:  "The applications stay stopped on the old nodes.", Remedy: "Bring Docker on " + name +
@@ -40,21 +40,22 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 		}
 	}
 	if !m.Whole {
-		err = errors.Join(c.old.Stop(ctx, m, reached, c.noteUnsaved, c.noteError), c.drainTargets(ctx, m))
+		err = errors.Join(c.oldSwarm.Stop(ctx, m, reached, c.noteSaveFailure, c.printErrorNote), c.drainNewNodes(ctx, m))
 	}
 	for _, name := range reached {
-		at := ports.Shape{Cluster: side.Config().Cluster.Name, Node: name, Token: max(locking.HighestToken(st), 1), Host: *st.Host(name)}
-		err = errors.Join(err, c.command.swarmIn(side, c.swarmID).Vacate(ctx, m, at))
+		at := ports.Shape{Cluster: view.Config().Cluster.Name, Node: name, Token: max(locking.HighestToken(st), 1),
+			Host: *st.Host(name)}
+		err = errors.Join(err, c.mover.swarmEffects(view, c.swarmID).Vacate(ctx, m, at))
 	}
 	if m.Whole && err == nil {
-		c.releaseHolders(ctx, side, reached)
-		err = c.unschedule(ctx, side, reached)
+		c.releaseVolumeHolders(ctx, view, reached)
+		err = c.removeSchedules(ctx, view, reached)
 	}
 	return err
 }
 
 // dockerAnswers reports whether the Docker daemon of a node answered in an observation.
-func answers(st *state.State, node string) bool {
+func dockerAnswers(st *state.State, node string) bool {
 	h := st.Host(node)
 	return h != nil && h.Engine.Answered == state.Present
 }
@@ -62,100 +63,102 @@ func answers(st *state.State, node string) bool {
 // confirmNodesOff returns the new nodes that don't answer, after the user has confirmed that they are switched off.
 // After a finished move, -auto-approve is no confirmation: -move is required in that case anyway, so the flag says
 // nothing about the nodes.
-func (s *mover) confirmOff(ctx context.Context, m *state.Move) ([]string, error) {
+func (s *mover) confirmNodesOff(ctx context.Context, m *state.Move) ([]string, error) {
 	st, err := s.openView(s.Declared().DuringMove()).observe(ctx)
 	if err != nil {
 		return nil, err
 	}
-	silent := lists.Filter(m.Targets(), func(name string) bool { return !answers(st, name) })
-	if len(silent) == 0 {
+	unreachable := lists.Filter(m.Targets(), func(name string) bool { return !dockerAnswers(st, name) })
+	if len(unreachable) == 0 {
 		return nil, nil
 	}
 	s.Sayf("  %s does not answer or is not declared, so requeen can't stop its applications. "+
-		"If they are still running, they will run on both the old and the new nodes.\n", words.List(silent))
+		"If they are still running, they will run on both the old and the new nodes.\n", words.List(unreachable))
 	if s.AutoApprove && !m.IsDecided() {
-		return silent, nil
+		return unreachable, nil
 	}
-	return silent, s.Confirm("\nType \"off\" if the host is switched off and will stay off: ", "off",
+	return unreachable, s.Confirm("\nType \"off\" if the host is switched off and will stay off: ", "off",
 		"Nothing was changed.", "the new nodes to the configuration and make them reachable, or run this on a terminal")
 }
 
 // drainNewNodes drains the new nodes, if the move replaces nodes within a swarm.
-func (c *cutOver) drainTargets(ctx context.Context, m *state.Move) error {
+func (c *cutOverRun) drainNewNodes(ctx context.Context, m *state.Move) error {
 	if !m.ReplacesNodes() {
 		return nil
 	}
-	st, err := c.during.observe(ctx)
+	st, err := c.viewDuring.observe(ctx)
 	if err != nil {
 		return err
 	}
-	for _, n := range c.targetEntries(st, m) {
-		err = errors.Join(err, c.old.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
+	for _, n := range c.joinedNewNodes(st, m) {
+		err = errors.Join(err, c.oldSwarm.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
 	}
 	return err
 }
 
 // StartOld implements CutOverSteps. A service that fails to start again is reported, but does not keep the move open.
-func (c *cutOver) StartOld(ctx context.Context, m *state.Move) (err error) {
+func (c *cutOverRun) StartOld(ctx context.Context, m *state.Move) (err error) {
 	c.beginReturn(ctx, m)
 	homes := map[string]string{}
 	for _, n := range m.Nodes {
 		homes[n.Name] = n.ID
 		if m.ReplacesNodes() {
-			err = errors.Join(err, c.old.SetAvailability(ctx, n.ID, n.Availability))
+			err = errors.Join(err, c.oldSwarm.SetAvailability(ctx, n.ID, n.Availability))
 		}
 	}
 	if !m.Whole {
 		originalConstraints := func(s state.MovedService) []string { return s.Constraints }
-		err = errors.Join(err, c.old.PlaceServices(ctx, m, originalConstraints))
+		err = errors.Join(err, c.oldSwarm.PlaceServices(ctx, m, originalConstraints))
 	}
-	if err := errors.Join(err, c.old.ResetServices(ctx, m), c.old.NameServices(ctx, m, m.Origins())); err != nil {
+	err = errors.Join(err, c.oldSwarm.ResetServices(ctx, m), c.oldSwarm.NameServices(ctx, m, m.Origins()))
+	if err != nil {
 		return err
 	}
-	if err := errors.Join(c.old.StartServices(ctx, m, homes), c.old.StartContainers(ctx, m)); err != nil {
+	if err := errors.Join(c.oldSwarm.StartServices(ctx, m, homes), c.oldSwarm.StartContainers(ctx, m)); err != nil {
 		return err
 	}
-	c.trouble = errors.Join(c.run(ctx, document.StageReturn, m), c.old.StartServices(ctx, m, homes))
+	c.returnProblems = errors.Join(c.planAndExecuteStage(ctx, document.StageReturn, m),
+		c.oldSwarm.StartServices(ctx, m, homes))
 	if m.Whole {
-		c.releaseHolders(ctx, c.record, m.Origins())
+		c.releaseVolumeHolders(ctx, c.recordView, m.Origins())
 	} else {
-		c.releaseHolders(ctx, c.during, slices.Concat(m.Origins(), m.Targets()))
+		c.releaseVolumeHolders(ctx, c.viewDuring, slices.Concat(m.Origins(), m.Targets()))
 	}
 	if m.ReplacesNodes() {
-		c.trouble = errors.Join(c.trouble, c.run(ctx, document.StageExpel, m))
+		c.returnProblems = errors.Join(c.returnProblems, c.planAndExecuteStage(ctx, document.StageExpel, m))
 	}
-	c.warnIfNotClosed(ctx, m)
+	c.closeInterruptedOrWarn(ctx, m)
 	if m.Whole {
 		return nil
 	}
 	// so that the data restored on the new nodes never becomes the data home
-	_, err = c.command.recordHomesIn(ctx, c.during)
+	_, err = c.mover.recordDataHomes(ctx, c.viewDuring)
 	return err
 }
 
 // beginReturn starts the step that returns to the old nodes, and must be called before that step changes anything. An
 // interrupt that caused the return does not also cancel it.
-func (c *cutOver) beginReturn(ctx context.Context, m *state.Move) {
-	if c.current == plan.GoBack {
+func (c *cutOverRun) beginReturn(ctx context.Context, m *state.Move) {
+	if c.currentStep == plan.GoBack {
 		return
 	}
-	if c.mayGoOn() != nil {
+	if c.checkNotInterrupted() != nil {
 		c.interrupt = nil
 		c.wasInterrupted = true
-		for _, v := range []*clusterView{c.before, c.during, c.after} {
+		for _, v := range []*clusterView{c.viewBefore, c.viewDuring, c.viewAfter} {
 			v.runner.Interrupts.IgnoreCancellation() // a cancelled CI job must still finish the return
 		}
 	}
 	c.hasStepFailed = true
-	c.begin(plan.GoBack)
-	c.warnIfNotClosed(ctx, m)
+	c.beginStep(plan.GoBack)
+	c.closeInterruptedOrWarn(ctx, m)
 }
 
 // closeInterruptedOrWarn closes the journals of the move's interrupted stages. A failure is only a warning, because an
 // open journal keeps no application stopped.
-func (c *cutOver) warnIfNotClosed(ctx context.Context, m *state.Move) {
-	if err := c.closeInterrupted(ctx, m.Whole); err != nil {
-		c.before.Warn("An interrupted part of the move could not be cleaned up", err)
+func (c *cutOverRun) closeInterruptedOrWarn(ctx context.Context, m *state.Move) {
+	if err := c.closeInterruptedStages(ctx, m.Whole); err != nil {
+		c.viewBefore.Warn("An interrupted part of the move could not be cleaned up", err)
 	}
 }
 
@@ -174,8 +177,9 @@ func (s *mover) abandon(ctx context.Context, isForced bool) (bool, error) {
 			Summary: "The applications already run on " + words.Some(m.Targets()),
 			Remedy:  "to finish the move: requeen apply -cut-over"}
 	case m.IsOpen():
-	case isForced && record.latest().Swarm == nil:
-		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "The old swarm does not answer",
+	case isForced && record.lastObservation().Swarm == nil:
+		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp,
+			Summary: "The old swarm does not answer",
 			Detail: "The old swarm stores the record of the move. It may have lost its quorum if a new manager joined " +
 				"it and is now down.", Remedy: "Bring the swarm back first: requeen apply. Then: requeen abandon -move"}
 	case isForced:
@@ -186,45 +190,45 @@ func (s *mover) abandon(ctx context.Context, isForced bool) (bool, error) {
 	default:
 		return false, nil
 	}
-	old, next := words.Some(m.Origins()), words.Some(m.Targets())
+	oldNodes, newNodes := words.Some(m.Origins()), words.Some(m.Targets())
 	s.Sayf("To abandon the cut-over from %s to %s, "+
-		"requeen will start the applications on %[1]s again, with the data that they had there.\n", old, next)
+		"requeen will start the applications on %[1]s again, with the data that they had there.\n", oldNodes, newNodes)
 	if m.HasStarted {
 		s.Sayf("  It will first stop them on %s. Data written since the cut-over stays in the volumes there, "+
-			"and is not copied back.\n", next)
+			"and is not copied back.\n", newNodes)
 	}
-	var areOff []string
+	var offNodes []string
 	if isForced && m.HasStarted {
 		var err error
-		if areOff, err = s.confirmOff(ctx, m); err != nil {
+		if offNodes, err = s.confirmNodesOff(ctx, m); err != nil {
 			return true, err
 		}
 	}
 	if !s.AutoApprove {
-		if err := s.Confirm("\nAbandon the cut-over? Type \"yes\" to do it: ", "yes", "Nothing was changed.",
-			"-auto-approve"); err != nil {
+		const question = "\nAbandon the cut-over? Type \"yes\" to do it: "
+		if err := s.Confirm(question, "yes", "Nothing was changed.", "-auto-approve"); err != nil {
 			return true, err
 		}
 	}
-	return true, s.inMove(ctx, &plan.Plan{}, func(ctx context.Context, c *cutOver, now *state.Move) error {
+	return true, s.withMoveLock(ctx, &plan.Plan{}, func(ctx context.Context, c *cutOverRun, now *state.Move) error {
 		if now == nil || now.Label() != m.Label() {
 			return errors.New("the move has changed in the meantime; try again")
 		}
-		c.areOff = areOff
-		if err := GoBack(ctx, c, now); err != nil {
+		c.offNodes = offNodes
+		if err := ReturnToOldNodes(ctx, c, now); err != nil {
 			return err
 		}
-		if due := workflow.DeclaredSchedules(c.before.Config()); m.IsDecided() && len(due) > 0 {
-			failure := s.in(c.before, func(progress execution.Progress) (execution.Progress, error) {
-				return c.before.runner.InstallSchedules(ctx, progress, due)
+		if due := workflow.DeclaredSchedules(c.viewBefore.Config()); m.IsDecided() && len(due) > 0 {
+			failure := s.runInView(c.viewBefore, func(progress execution.Progress) (execution.Progress, error) {
+				return c.viewBefore.runner.InstallSchedules(ctx, progress, due)
 			})
-			c.trouble = errors.Join(c.trouble, failure)
+			c.returnProblems = errors.Join(c.returnProblems, failure)
 		}
-		if c.trouble != nil {
-			return withCause(fmt.Sprintf("The move was abandoned, but %s could not be fully returned to the "+
-				"earlier state", old), c.trouble, "to see the current state: requeen status")
+		if c.returnProblems != nil {
+			return moveError(fmt.Sprintf("The move was abandoned, but %s could not be fully returned to the "+
+				"earlier state", oldNodes), c.returnProblems, "to see the current state: requeen status")
 		}
-		s.Sayf("\nThe applications run on %s again. If DNS points to %s, change it back.\n", old, next)
+		s.Sayf("\nThe applications run on %s again. If DNS points to %s, change it back.\n", oldNodes, newNodes)
 		return nil
 	})
 }

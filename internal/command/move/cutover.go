@@ -9,7 +9,7 @@ import (
 
 // CutOverSteps are the actions on the old and the new nodes that make up a cut-over and its return. Every method must
 // be safe to call again after an interruption.
-type Sides interface {
+type CutOverSteps interface {
 	// Record stores the move's record in the swarm, or removes the record if m is nil.
 	Record(ctx context.Context, m *state.Move) error
 	// CatchUp copies the latest data to the new nodes and checks them, while the applications still run on the old
@@ -32,32 +32,32 @@ type Sides interface {
 }
 
 // CutOverError is the error of a cut-over that failed after it had changed something.
-type Error struct {
+type CutOverError struct {
 	Cause error
 	// HasReturned reports that the applications run on the old nodes again.
-	IsBack bool
+	HasReturned bool
 	// ReturnErr is the error of a failed attempt to return to the old nodes.
-	Return error
+	ReturnErr error
 }
 
-func (e *Error) Error() string { return errors.Join(e.Cause, e.Return).Error() }
+func (e *CutOverError) Error() string { return errors.Join(e.Cause, e.ReturnErr).Error() }
 
 // Unwrap returns the cause.
-func (e *Error) Unwrap() error { return e.Cause }
+func (e *CutOverError) Unwrap() error { return e.Cause }
 
 // CutOver runs a new cut-over, or continues open if that is not nil. If a new cut-over fails, it returns to the old
 // nodes. If a continued cut-over fails, it stays as it is, because the new nodes may have accepted writes for hours.
-func CutOver(ctx context.Context, s Sides, open *state.Move) (*state.Move, error) {
+func CutOver(ctx context.Context, s CutOverSteps, open *state.Move) (*state.Move, error) {
 	if open != nil && (open.Phase == state.MoveStopping || open.Phase == state.MoveReturning) {
 		// Start again from the old nodes, because the last backup must see the applications running.
-		if err := GoBack(ctx, s, open); err != nil {
-			return open, &Error{Cause: err}
+		if err := ReturnToOldNodes(ctx, s, open); err != nil {
+			return open, &CutOverError{Cause: err}
 		}
 		open = nil
 	}
 	if open != nil {
-		if err := advance(ctx, s, open); err != nil {
-			return open, &Error{Cause: err}
+		if err := runRemainingPhases(ctx, s, open); err != nil {
+			return open, &CutOverError{Cause: err}
 		}
 		return open, nil
 	}
@@ -65,21 +65,21 @@ func CutOver(ctx context.Context, s Sides, open *state.Move) (*state.Move, error
 	if err != nil {
 		return nil, err
 	}
-	if err = enter(ctx, s, m, state.MoveStopping); err == nil {
-		err = advance(ctx, s, m)
+	if err = enterPhase(ctx, s, m, state.MoveStopping); err == nil {
+		err = runRemainingPhases(ctx, s, m)
 	}
 	switch {
 	case err == nil:
 		return m, nil
 	case m.IsDecided() || ctx.Err() != nil:
-		return m, &Error{Cause: err}
+		return m, &CutOverError{Cause: err}
 	}
-	failure := GoBack(ctx, s, m)
-	return m, &Error{Cause: err, IsBack: failure == nil, Return: failure}
+	failure := ReturnToOldNodes(ctx, s, m)
+	return m, &CutOverError{Cause: err, HasReturned: failure == nil, ReturnErr: failure}
 }
 
 // runRemainingPhases runs a cut-over from its current phase to the end, and records each new phase.
-func advance(ctx context.Context, s Sides, m *state.Move) (err error) {
+func runRemainingPhases(ctx context.Context, s CutOverSteps, m *state.Move) (err error) {
 	for err == nil && m.Phase != state.MoveDone {
 		var next state.MovePhase
 		switch m.Phase {
@@ -96,7 +96,7 @@ func advance(ctx context.Context, s Sides, m *state.Move) (err error) {
 			return errors.New("the cut-over is in a phase that this version of requeen does not know: " + string(m.Phase))
 		}
 		if err == nil {
-			err = enter(ctx, s, m, next)
+			err = enterPhase(ctx, s, m, next)
 		}
 	}
 	return err
@@ -104,7 +104,7 @@ func advance(ctx context.Context, s Sides, m *state.Move) (err error) {
 
 // enterPhase sets and records the phase of a move. It updates m even if recording fails, because the failed write may
 // have been stored anyway.
-func enter(ctx context.Context, s Sides, m *state.Move, phase state.MovePhase) error {
+func enterPhase(ctx context.Context, s CutOverSteps, m *state.Move, phase state.MovePhase) error {
 	m.Phase = phase
 	m.HasStarted = m.HasStarted || phase == state.MoveStarting
 	return s.Record(ctx, m)
@@ -112,8 +112,8 @@ func enter(ctx context.Context, s Sides, m *state.Move, phase state.MovePhase) e
 
 // ReturnToOldNodes abandons a cut-over. It starts the applications on the old nodes only once they are known to be
 // stopped on the new nodes.
-func GoBack(ctx context.Context, s Sides, m *state.Move) error {
-	err := enter(ctx, s, m, state.MoveReturning)
+func ReturnToOldNodes(ctx context.Context, s CutOverSteps, m *state.Move) error {
+	err := enterPhase(ctx, s, m, state.MoveReturning)
 	if err == nil && m.HasStarted {
 		if err = s.StopNew(ctx, m); err == nil {
 			m.HasStarted = false

@@ -117,13 +117,13 @@ func (w *model) run(givesUp bool, f fault) bool {
 	case open != nil && !open.IsOpen():
 	case givesUp && open == nil:
 	case givesUp && !open.IsDecided():
-		err = GoBack(w.t.Context(), w, open)
+		err = ReturnToOldNodes(w.t.Context(), w, open)
 	default:
 		if _, err = CutOver(w.t.Context(), w, open); err == nil && !w.newRuns {
 			w.t.Fatal("a success, and the new side does not run")
 		}
 	}
-	if failure := (*Error)(nil); errors.As(err, &failure) && failure.IsBack && !w.oldRuns {
+	if failure := (*CutOverError)(nil); errors.As(err, &failure) && failure.HasReturned && !w.oldRuns {
 		w.t.Fatal("the old side is said to be back, and does not run")
 	}
 	if f.at == 0 && err != nil {

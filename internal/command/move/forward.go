@@ -27,24 +27,24 @@ import (
 )
 
 // CatchUp implements CutOverSteps.
-func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
+func (c *cutOverRun) CatchUp(ctx context.Context) (*state.Move, error) {
 	// the plan may have expired during the return of an interrupted cut-over
-	if c.before.Now().After(c.reviewed.BegunUntil()) {
-		return nil, expiredMove("The applications run on " + words.Some(c.reviewed.Move.From) + ".")
+	if c.viewBefore.Now().After(c.approvedPlan.BegunUntil()) {
+		return nil, expiredPlanError("The applications run on " + words.Some(c.approvedPlan.Move.From) + ".")
 	}
-	c.begin(plan.CatchUp)
-	closeErr := c.closeInterrupted(ctx, c.before.Config().MovesWholeSwarm())
-	resumeErr := c.command.in(c.before, func(progress execution.Progress) (execution.Progress, error) {
-		return c.before.runner.ResumeUnattended(ctx, progress)
+	c.beginStep(plan.CatchUp)
+	closeErr := c.closeInterruptedStages(ctx, c.viewBefore.Config().MovesWholeSwarm())
+	resumeErr := c.mover.runInView(c.viewBefore, func(progress execution.Progress) (execution.Progress, error) {
+		return c.viewBefore.runner.ResumeUnattended(ctx, progress)
 	})
 	if err := errors.Join(closeErr, resumeErr); err != nil {
 		return nil, err
 	}
-	m, err := c.approvedMove(ctx)
+	m, err := c.replanApprovedMove(ctx)
 	if err != nil {
 		return nil, err
 	}
-	b, err := c.backUp(ctx, document.StageBackup, m, nil)
+	b, err := c.runBackupStage(ctx, document.StageBackup, m, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -52,25 +52,29 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 	for _, d := range b.Data {
 		hasWritesElsewhere := d.HasLoneSQLite() || len(d.MissedWrites) > 0
 		if hasWritesElsewhere && slices.Contains(m.StoredSources(), d.ID()) {
-			return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "A container has writes to " + d.ID() + " that would not move",
+			return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed,
+				Summary: "A container has writes to " + d.ID() + " that would not move",
 				Detail: "The container mounts a SQLite file without its directory, " +
 					"or a path that was replaced after the container started. Nothing was stopped.",
-				Remedy: "Mount the SQLite file's directory instead. To see what to do about a replaced path: requeen apply -backup"}
+				Remedy: "Mount the SQLite file's directory instead. " +
+					"To see what to do about a replaced path: requeen apply -backup"}
 		}
 	}
 	for _, db := range incompleteDatabases(b, m) {
-		c.note(db.Words() + " will move with all its files, which are copied again once it has stopped")
+		c.printNote(db.Words() + " will move with all its files, which are copied again once it has stopped")
 	}
-	trial, err := c.copyAndCheck(ctx, m)
+	restorePlan, err := c.copyAheadAndPlanRestore(ctx, m)
 	if err != nil {
 		return nil, err
 	}
 	lacksApproval := func(code string) bool {
-		return slices.Contains(apply.NeedsApproval(trial), code) && !slices.Contains(c.approved, code)
+		return slices.Contains(apply.NeedsApproval(restorePlan), code) && !slices.Contains(c.approvedCodes, code)
 	}
 	if lacksApproval(diag.ConstraintDropped) {
-		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved, Summary: "Services would lose placement constraints", Detail: "The warnings above name them. Nothing was stopped.",
-			Remedy: "To move anyway, add: -approve=" + diag.ConstraintDropped}
+		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved,
+			Summary: "Services would lose placement constraints",
+			Detail:  "The warnings above name them. Nothing was stopped.",
+			Remedy:  "To move anyway, add: -approve=" + diag.ConstraintDropped}
 	}
 	if lacksApproval(diag.LinkMoved) {
 		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NotApproved,
@@ -78,10 +82,10 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 			Detail:  "The warnings above name them. Nothing was stopped.",
 			Remedy:  "To move anyway, add: -approve=" + diag.LinkMoved}
 	}
-	if m, err = c.approvedMove(ctx); err != nil { // the copy may have taken hours
+	if m, err = c.replanApprovedMove(ctx); err != nil { // the copy may have taken hours
 		return nil, err
 	}
-	return m, cmp.Or(c.old.ReadContainers(ctx, m), c.mayGoOn())
+	return m, cmp.Or(c.oldSwarm.ReadContainers(ctx, m), c.checkNotInterrupted())
 }
 
 // incompleteDatabases returns the moving databases whose copies in a backup are incomplete because their servers were
@@ -99,35 +103,38 @@ func incompleteDatabases(b *state.Backup, m *state.Move) (list []state.Database)
 
 // replanApprovedMove plans the move again, and returns what would move now. It returns an error if the new plan has
 // unmet goals, involves other nodes, or leaves more data behind than the approved plan.
-func (c *cutOver) approvedMove(ctx context.Context) (*state.Move, error) {
-	now, err := c.command.planIn(ctx, c.before, planning.Request{CutOver: true})
+func (c *cutOverRun) replanApprovedMove(ctx context.Context) (*state.Move, error) {
+	current, err := c.mover.planInView(ctx, c.viewBefore, planning.Request{CutOver: true})
 	if err == nil {
-		err = unreached(now)
+		err = unmetGoalsError(current)
 	}
 	if err != nil {
 		return nil, err
 	}
-	was := c.reviewed.Move
-	isNewLoss := func(id string) bool { return !slices.Contains(was.Losses, id) }
-	hasSameNodes := slices.Equal(now.Move.From, was.From) && slices.Equal(now.Move.To, was.To)
-	if now.Move.Continues != "" || !hasSameNodes || slices.ContainsFunc(now.Move.Losses, isNewLoss) {
-		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.PlanStale, Summary: "The move is not the one that was approved",
-			Detail: "It now involves different nodes, or would leave more data behind. Nothing was stopped.",
-			Remedy: "requeen apply -cut-over"}
+	approved := c.approvedPlan.Move
+	isNewLoss := func(id string) bool { return !slices.Contains(approved.Losses, id) }
+	hasSameNodes := slices.Equal(current.Move.From, approved.From) && slices.Equal(current.Move.To, approved.To)
+	if current.Move.Continues != "" || !hasSameNodes || slices.ContainsFunc(current.Move.Losses, isNewLoss) {
+		return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.PlanStale,
+			Summary: "The move is not the one that was approved",
+			Detail:  "It now involves different nodes, or would leave more data behind. Nothing was stopped.",
+			Remedy:  "requeen apply -cut-over"}
 	}
-	m := cluster.Join(c.before.Config(), c.before.latest()).Moves.DeclaredMove()
-	m.ID, m.PlanDigest = layout.NewID(c.before.Now().UTC(), rand.Reader), c.digest
+	m := cluster.Join(c.viewBefore.Config(), c.viewBefore.lastObservation()).Moves.DeclaredMove()
+	m.ID, m.PlanDigest = layout.NewID(c.viewBefore.Now().UTC(), rand.Reader), c.digest
 	return &m.Move, nil
 }
 
 // runBackupStage plans and runs a stage that makes a backup. It returns the backup without an error even if some data
 // is missing from it.
-func (c *cutOver) backUp(ctx context.Context, stage plan.MoveStage, m *state.Move, stop stopFunc) (*state.Backup, error) {
-	p, err := c.plan(ctx, stage, m, "")
+func (c *cutOverRun) runBackupStage(
+	ctx context.Context, stage plan.MoveStage, m *state.Move, stop stopFunc,
+) (*state.Backup, error) {
+	p, err := c.planStage(ctx, stage, m, "")
 	if err != nil {
 		return nil, err
 	}
-	result, err := c.start(ctx, p, m.Whole, stop)
+	result, err := c.executeStage(ctx, p, m.Whole, stop)
 	if len(result.Backups) == 0 {
 		return nil, cmp.Or(err, errors.New("another run has made a backup in the meantime"))
 	}
@@ -135,18 +142,18 @@ func (c *cutOver) backUp(ctx context.Context, stage plan.MoveStage, m *state.Mov
 }
 
 // StopOld implements CutOverSteps.
-func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
-	c.begin(plan.StopOld)
+func (c *cutOverRun) StopOld(ctx context.Context, m *state.Move) (string, error) {
+	c.beginStep(plan.StopOld)
 	if m.ReplacesNodes() {
-		if err := c.run(ctx, document.StageJoin, m); err != nil {
+		if err := c.planAndExecuteStage(ctx, document.StageJoin, m); err != nil {
 			return "", err
 		}
 	}
-	b, err := c.backUp(ctx, document.StageLast, m, func(ctx context.Context, seen *state.State) error {
-		c.note("stopping the applications on " + words.Some(m.Origins()))
-		c.stoppedAt = c.before.Now()
-		onSaveFailure := func(name string, cause error) error { return c.refuseUnsaved(seen, m, name, cause) }
-		return c.old.Stop(ctx, m, m.Origins(), onSaveFailure, c.noteError)
+	b, err := c.runBackupStage(ctx, document.StageLast, m, func(ctx context.Context, seen *state.State) error {
+		c.printNote("stopping the applications on " + words.Some(m.Origins()))
+		c.stoppedAt = c.viewBefore.Now()
+		onSaveFailure := func(name string, cause error) error { return c.handleSaveFailure(seen, m, name, cause) }
+		return c.oldSwarm.Stop(ctx, m, m.Origins(), onSaveFailure, c.printErrorNote)
 	})
 	if err != nil {
 		return "", err
@@ -162,19 +169,19 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 		return "", errors.New("the last backup was made before the applications were stopped")
 	}
 	// The restart policies are changed only now, so that the backup contains the original ones.
-	if err := c.old.HoldContainers(ctx, m); err != nil {
+	if err := c.oldSwarm.HoldContainers(ctx, m); err != nil {
 		return "", err
 	}
-	return b.ID, cmp.Or(c.checkSilent(ctx, m), c.mayGoOn())
+	return b.ID, cmp.Or(c.checkOldNodesStopped(ctx, m), c.checkNotInterrupted())
 }
 
 // handleSaveFailure handles a database server that could not save its data before it was stopped. It returns an error
 // if any of the server's data is part of the move, and otherwise only prints a note.
-func (c *cutOver) refuseUnsaved(seen *state.State, m *state.Move, name string, cause error) error {
+func (c *cutOverRun) handleSaveFailure(seen *state.State, m *state.Move, name string, cause error) error {
 	if name == "" {
 		return cause
 	}
-	for _, d := range cluster.Join(c.before.Config(), seen).Sources.OfBlock(m.Block) {
+	for _, d := range cluster.Join(c.viewBefore.Config(), seen).Sources.OfBlock(m.Block) {
 		isMoved := d.Shared || slices.Contains(m.StoredSources(), d.ID())
 		if isMoved && slices.Contains(slices.Concat(d.Services, d.Containers), name) {
 			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: cause.Error(),
@@ -182,21 +189,21 @@ func (c *cutOver) refuseUnsaved(seen *state.State, m *state.Move, name string, c
 					"or stop it yourself before the move."}
 		}
 	}
-	return c.noteUnsaved(name, cause)
+	return c.noteSaveFailure(name, cause)
 }
 
-func (c *cutOver) noteUnsaved(_ string, cause error) error {
-	c.note(cause.Error())
+func (c *cutOverRun) noteSaveFailure(_ string, cause error) error {
+	c.printNote(cause.Error())
 	return nil
 }
 
-func (c *cutOver) noteError(err error) { c.note(err.Error()) }
+func (c *cutOverRun) printErrorNote(err error) { c.printNote(err.Error()) }
 
 // checkOldNodesStopped returns an error if a workload that could write to the moving data runs on an old node, as can
 // happen after a deployment or a reboot.
-func (c *cutOver) checkSilent(ctx context.Context, m *state.Move) error {
+func (c *cutOverRun) checkOldNodesStopped(ctx context.Context, m *state.Move) error {
 	for _, node := range m.Origins() {
-		running, err := c.old.Running(ctx, node)
+		running, err := c.oldSwarm.Running(ctx, node)
 		if err != nil {
 			return err
 		}
@@ -218,87 +225,87 @@ func (c *cutOver) checkSilent(ctx context.Context, m *state.Move) error {
 
 // Restore implements CutOverSteps. In the move of a whole swarm it restores nothing, because the recovery in StartNew
 // restores the data, and starts each application as early as possible.
-func (c *cutOver) Restore(ctx context.Context, m *state.Move) error {
-	c.begin(plan.StartNew)
+func (c *cutOverRun) Restore(ctx context.Context, m *state.Move) error {
+	c.beginStep(plan.StartNew)
 	if c.stoppedAt.IsZero() { // an earlier run stopped the applications
-		if err := c.checkSilent(ctx, m); err != nil {
+		if err := c.checkOldNodesStopped(ctx, m); err != nil {
 			return err
 		}
 	}
 	if m.Whole {
 		return nil
 	}
-	if isFinished, err := c.finishInterrupted(ctx, document.StageRestore, m); isFinished || err != nil {
+	if isFinished, err := c.resumeInterruptedStage(ctx, document.StageRestore, m); isFinished || err != nil {
 		return err
 	}
-	return cmp.Or(c.run(ctx, document.StageRestore, m), c.mayGoOn())
+	return cmp.Or(c.planAndExecuteStage(ctx, document.StageRestore, m), c.checkNotInterrupted())
 }
 
 // StartNew implements CutOverSteps.
-func (c *cutOver) StartNew(ctx context.Context, m *state.Move) (err error) {
-	c.begin(plan.StartNew)
+func (c *cutOverRun) StartNew(ctx context.Context, m *state.Move) (err error) {
+	c.beginStep(plan.StartNew)
 	if c.stoppedAt.IsZero() {
-		if err := c.checkSilent(ctx, m); err != nil {
+		if err := c.checkOldNodesStopped(ctx, m); err != nil {
 			return err
 		}
 	}
-	side, homes := c.old, map[string]string{}
+	swarm, homes := c.oldSwarm, map[string]string{}
 	if m.Whole {
-		side, err = c.recoverSwarm(ctx, m)
+		swarm, err = c.recoverSwarm(ctx, m)
 		if c.lacksData { // Record this now, because a finished recovery does not report missing data again.
 			m.LacksData = true
 			err = errors.Join(err, c.Record(ctx, m))
 		}
 	} else {
-		homes, err = c.switchNodes(ctx, m)
+		homes, err = c.redirectTasksToNewNodes(ctx, m)
 	}
 	if err == nil {
-		err = side.NameServices(ctx, m, m.Targets())
+		err = swarm.NameServices(ctx, m, m.Targets())
 	}
 	if err == nil {
-		err = side.StartServices(ctx, m, homes)
+		err = swarm.StartServices(ctx, m, homes)
 	}
 	if err == nil {
-		err = c.run(ctx, document.StageStart, m)
+		err = c.planAndExecuteStage(ctx, document.StageStart, m)
 	}
 	if err == nil {
-		err = side.StartServices(ctx, m, homes)
+		err = swarm.StartServices(ctx, m, homes)
 	}
 	return err
 }
 
 // recoverSwarm creates the new swarm from the move's last backup, or continues an interrupted attempt. It restores the
 // backup only onto empty hosts, because an existing swarm may have accepted writes.
-func (c *cutOver) recoverSwarm(ctx context.Context, m *state.Move) (shape.Side, error) {
-	side := c.command.swarmIn(c.after, c.swarmID)
-	isFinished, err := c.finishInterrupted(ctx, document.StageRestore, m)
+func (c *cutOverRun) recoverSwarm(ctx context.Context, m *state.Move) (shape.Side, error) {
+	swarm := c.mover.swarmEffects(c.viewAfter, c.swarmID)
+	isFinished, err := c.resumeInterruptedStage(ctx, document.StageRestore, m)
 	if isFinished || err != nil {
-		return side, err
+		return swarm, err
 	}
 	backup := m.Backup
 	isInUse := func(h state.Host) bool { return !h.Fresh() }
-	if c.stoppedAt.IsZero() && slices.ContainsFunc(c.before.runner.Observer.ObserveIncoming(ctx).Hosts, isInUse) {
+	if c.stoppedAt.IsZero() && slices.ContainsFunc(c.viewBefore.runner.Observer.ObserveIncoming(ctx).Hosts, isInUse) {
 		backup = ""
 	}
-	p, err := c.plan(ctx, document.StageRestore, m, backup)
+	p, err := c.planStage(ctx, document.StageRestore, m, backup)
 	if err != nil {
-		return side, err
+		return swarm, err
 	}
-	_, err = c.start(ctx, p, true, nil)
-	return side, err
+	_, err = c.executeStage(ctx, p, true, nil)
+	return swarm, err
 }
 
 // redirectTasksToNewNodes changes availabilities and placement constraints so that the new nodes get the tasks in a
 // move within a swarm. It returns the IDs of the new nodes, keyed by the names of the old nodes.
-func (c *cutOver) switchNodes(ctx context.Context, m *state.Move) (homes map[string]string, err error) {
-	if err := c.closeInterrupted(ctx, false); err != nil {
+func (c *cutOverRun) redirectTasksToNewNodes(ctx context.Context, m *state.Move) (homes map[string]string, err error) {
+	if err := c.closeInterruptedStages(ctx, false); err != nil {
 		return nil, err
 	}
-	st, err := c.during.observe(ctx)
+	st, err := c.viewDuring.observe(ctx)
 	if err != nil {
 		return nil, err
 	}
-	targets := c.targetEntries(st, m)
+	targets := c.joinedNewNodes(st, m)
 	homes = map[string]string{}
 	for _, n := range m.Nodes {
 		homes[n.Name] = targets[n.To].ID
@@ -306,22 +313,22 @@ func (c *cutOver) switchNodes(ctx context.Context, m *state.Move) (homes map[str
 			return nil, fmt.Errorf("%s is not in the swarm, or can't be reached", n.To)
 		}
 		if m.ReplacesNodes() {
-			availability := cmp.Or(c.during.Config().Node(n.To).Availability, n.Availability)
-			err = errors.Join(err, c.old.SetAvailability(ctx, homes[n.Name], availability),
-				c.old.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
+			availability := cmp.Or(c.viewDuring.Config().Node(n.To).Availability, n.Availability)
+			err = errors.Join(err, c.oldSwarm.SetAvailability(ctx, homes[n.Name], availability),
+				c.oldSwarm.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	return homes, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string {
+	return homes, c.oldSwarm.PlaceServices(ctx, m, func(s state.MovedService) []string {
 		return placement.AfterMove(m, st, s.Constraints, targets)
 	})
 }
 
 // joinedNewNodes returns the swarm's entries for the new nodes that have joined it, keyed by node name.
-func (c *cutOver) targetEntries(st *state.State, m *state.Move) map[string]state.SwarmNode {
-	joined := cluster.Join(c.during.Config(), st)
+func (c *cutOverRun) joinedNewNodes(st *state.State, m *state.Move) map[string]state.SwarmNode {
+	joined := cluster.Join(c.viewDuring.Config(), st)
 	entries := map[string]state.SwarmNode{}
 	for _, name := range m.Targets() {
 		if n := joined.Membership.Node(name); n != nil && n.Entry != nil {
@@ -332,18 +339,18 @@ func (c *cutOver) targetEntries(st *state.State, m *state.Move) map[string]state
 }
 
 // RetireOld implements CutOverSteps.
-func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
+func (c *cutOverRun) RetireOld(ctx context.Context, m *state.Move) error {
 	if !c.stoppedAt.IsZero() {
-		c.downtime = c.before.Now().Sub(c.stoppedAt)
+		c.downtime = c.viewBefore.Now().Sub(c.stoppedAt)
 	}
-	if err := c.closeInterrupted(ctx, m.Whole); err != nil {
+	if err := c.closeInterruptedStages(ctx, m.Whole); err != nil {
 		return err
 	}
 	if m.Whole { // the old swarm keeps its data and volume holders, so that a return stays possible
-		c.releaseHolders(ctx, c.after, m.Targets())
+		c.releaseVolumeHolders(ctx, c.viewAfter, m.Targets())
 	} else {
-		c.releaseHolders(ctx, c.during, slices.Concat(m.Origins(), m.Targets()))
-		moved, err := c.command.recordHomesIn(ctx, c.during)
+		c.releaseVolumeHolders(ctx, c.viewDuring, slices.Concat(m.Origins(), m.Targets()))
+		moved, err := c.mover.recordDataHomes(ctx, c.viewDuring)
 		if err != nil {
 			return err
 		}
@@ -351,26 +358,27 @@ func (c *cutOver) RetireOld(ctx context.Context, m *state.Move) error {
 			return err
 		}
 	}
-	c.begin(plan.RetireOld)
+	c.beginStep(plan.RetireOld)
 	if len(m.Applications) > 0 {
-		return c.old.SetContainersAside(ctx, m)
+		return c.oldSwarm.SetContainersAside(ctx, m)
 	}
-	if err := c.unschedule(ctx, c.record, m.Origins()); err != nil {
+	if err := c.removeSchedules(ctx, c.recordView, m.Origins()); err != nil {
 		return err
 	}
 	if !m.Whole {
-		return c.run(ctx, document.StageRetire, m)
+		return c.planAndExecuteStage(ctx, document.StageRetire, m)
 	}
-	st, err := c.after.observe(ctx)
+	st, err := c.viewAfter.observe(ctx)
 	if err != nil || st.Swarm == nil {
 		return cmp.Or(err, apply.ErrNoManager)
 	}
-	arrival := state.Move{ID: m.ID, Phase: state.MoveDone, Epoch: st.Swarm.Epoch, Whole: true, IsArrival: true, Block: m.Block, Nodes: m.Nodes}
-	return c.command.swarmIn(c.after, c.swarmID).Record(ctx, &arrival)
+	arrival := state.Move{ID: m.ID, Phase: state.MoveDone, Epoch: st.Swarm.Epoch, Whole: true, IsArrival: true,
+		Block: m.Block, Nodes: m.Nodes}
+	return c.mover.swarmEffects(c.viewAfter, c.swarmID).Record(ctx, &arrival)
 }
 
 // removeSchedules removes the cluster's schedules from the named nodes. It skips nodes that can't be reached.
-func (c *cutOver) unschedule(ctx context.Context, s *clusterView, nodes []string) error {
+func (c *cutOverRun) removeSchedules(ctx context.Context, s *clusterView, nodes []string) error {
 	st, err := s.observe(ctx)
 	if err != nil {
 		return err

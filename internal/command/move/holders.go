@@ -13,10 +13,10 @@ import (
 // is final where the applications run. The stages of a move keep the holders, because a return needs the volumes on the
 // old nodes. On the view's other nodes it removes only the holders of restores, since a stage also loads images onto
 // nodes that do not move.
-func (c *cutOver) releaseHolders(ctx context.Context, side *clusterView, nodes []string) {
-	st, err := side.observe(ctx)
+func (c *cutOverRun) releaseVolumeHolders(ctx context.Context, view *clusterView, nodes []string) {
+	st, err := view.observe(ctx)
 	if err != nil {
-		side.Warn("The requeen-holder-* containers stay until the next run", err)
+		view.Warn("The requeen-holder-* containers stay until the next run", err)
 		return
 	}
 	var swarm state.Swarm
@@ -25,9 +25,9 @@ func (c *cutOver) releaseHolders(ctx context.Context, side *clusterView, nodes [
 		swarm.Applications = st.Swarm.Applications
 		swarm.Restores = st.Swarm.Restores
 	}
-	scaler := effects.New(side.Effects()).Scaling
+	scaler := effects.New(view.Effects()).Scaling
 	for _, h := range st.Hosts {
-		if !answers(st, h.Name) {
+		if !dockerAnswers(st, h.Name) {
 			continue
 		}
 		isUnneeded := func(o state.Holder) bool {
@@ -38,7 +38,7 @@ func (c *cutOver) releaseHolders(ctx context.Context, side *clusterView, nodes [
 			err = scaler.ReleaseHolders(ctx, h.Name, owners)
 		}
 		if err != nil {
-			side.Warn("The requeen-holder-* containers stay on "+h.Name+" until the next run", err)
+			view.Warn("The requeen-holder-* containers stay on "+h.Name+" until the next run", err)
 		}
 	}
 }

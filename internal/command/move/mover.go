@@ -81,7 +81,7 @@ func (s *mover) addTasks(hazards ...plan.Hazard) {
 }
 
 // swarmEffects returns the effects that act on the given swarm through the nodes of a view.
-func (s *mover) swarmIn(v *clusterView, swarmID string) shape.Side {
+func (s *mover) swarmEffects(v *clusterView, swarmID string) shape.Side {
 	options := v.Effects()
 	options.OnHostname = func(kept engine.KeptHostname) { s.addTasks(execution.HostnameTask(kept)) }
 	return effects.New(options).Shapes.Side(swarmID)
@@ -108,7 +108,7 @@ func (s *mover) openRecordView() *clusterView {
 
 // runInView calls stages with a view's progress and the command's approvals. It adds the resulting runs to the
 // command's progress, so that the command's final check covers them.
-func (s *mover) in(v *clusterView, stages func(execution.Progress) (execution.Progress, error)) (err error) {
+func (s *mover) runInView(v *clusterView, stages func(execution.Progress) (execution.Progress, error)) (err error) {
 	earlierRuns := len(v.progress.Runs)
 	v.progress.Approvals = s.progress.Approvals
 	v.progress, err = stages(v.progress)
@@ -120,9 +120,9 @@ func (s *mover) in(v *clusterView, stages func(execution.Progress) (execution.Pr
 }
 
 // planInView makes a plan in a view without printing notices.
-func (s *mover) planIn(ctx context.Context, v *clusterView, request planning.Request) (p *plan.Plan, err error) {
+func (s *mover) planInView(ctx context.Context, v *clusterView, request planning.Request) (p *plan.Plan, err error) {
 	request.IsQuiet = true
-	err = s.in(v, func(progress execution.Progress) (_ execution.Progress, err error) {
+	err = s.runInView(v, func(progress execution.Progress) (_ execution.Progress, err error) {
 		p, progress, err = v.runner.Plan(ctx, progress, request)
 		return progress, err
 	})
@@ -131,7 +131,7 @@ func (s *mover) planIn(ctx context.Context, v *clusterView, request planning.Req
 
 // recordDataHomes observes the hosts' data in a view, records which node holds each service's current data, and returns
 // the observed cluster.
-func (s *mover) recordHomesIn(ctx context.Context, v *clusterView) (*cluster.Cluster, error) {
+func (s *mover) recordDataHomes(ctx context.Context, v *clusterView) (*cluster.Cluster, error) {
 	st, err := v.observeWith(ctx, observe.Options{Storage: true})
 	if err != nil {
 		return nil, err
@@ -146,11 +146,11 @@ func (v *clusterView) observe(ctx context.Context) (*state.State, error) {
 
 func (v *clusterView) observeWith(ctx context.Context, options observe.Options) (_ *state.State, err error) {
 	v.progress, err = v.runner.Observe(ctx, v.progress, options)
-	return v.latest(), err
+	return v.lastObservation(), err
 }
 
-// latest returns the view's newest observation, or nil.
-func (v *clusterView) latest() *state.State { return v.progress.Known.Latest }
+// lastObservation returns the view's newest observation, or nil.
+func (v *clusterView) lastObservation() *state.State { return v.progress.Known.Latest }
 
 // moveRecord returns the move's record in the view's newest observation, or nil.
 func (v *clusterView) moveRecord() *state.Move { return v.progress.Known.MoveRecord() }

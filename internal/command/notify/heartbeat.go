@@ -10,26 +10,26 @@ import (
 
 // HeartbeatDelivery returns a Delivery that requests the URL of a monitoring service, which raises an alarm when the
 // requests stop.
-func Heartbeat(url string) Delivery {
+func HeartbeatDelivery(url string) Delivery {
 	return func(ctx context.Context) error {
-		if err := CheckHeartbeat(url); err != nil {
+		if err := ValidateHeartbeatURL(url); err != nil {
 			return err
 		}
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 		if err != nil {
-			return cause(err)
+			return sanitizeError(err)
 		}
-		answer, err := answerTo(request)
+		answer, err := doRequest(request)
 		if err != nil {
-			return cause(err)
+			return sanitizeError(err)
 		}
-		return heartbeatRefusal(answer)
+		return checkHeartbeatResponse(answer)
 	}
 }
 
 // checkHeartbeatResponse returns an error if the body of a successful response says that the heartbeat was not counted.
 // Healthchecks says so in plain text, and Uptime Kuma in JSON.
-func heartbeatRefusal(answer []byte) error {
+func checkHeartbeatResponse(answer []byte) error {
 	switch strings.ToLower(strings.TrimSpace(string(answer))) {
 	case "ok (not found)":
 		return errors.New("the service has no check with this URL, so it will never raise an alarm")

@@ -16,7 +16,7 @@ func TestHeartbeatReadsTheAnswer(t *testing.T) {
 		`{"ok":false,"msg":"hunter2"}`: "did not count the heartbeat",
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, answer) }))
-		err := Heartbeat(server.URL)(t.Context())
+		err := HeartbeatDelivery(server.URL)(t.Context())
 		server.Close()
 		if (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2")) {
 			t.Errorf("%q: %v", answer, err)

@@ -47,8 +47,8 @@ func TestHooksOfCopies(t *testing.T) {
 		if ran("success") != c.success || ran("failure") != c.failure {
 			t.Errorf("%s: on_success %v, on_failure %v", name, ran("success"), ran("failure"))
 		}
-		if s.hooked["state"] != c.failure {
-			t.Errorf("%s: it is noted that on_failure was run: %v", name, s.hooked)
+		if s.failureHookRan["state"] != c.failure {
+			t.Errorf("%s: it is noted that on_failure was run: %v", name, s.failureHookRan)
 		}
 	}
 }

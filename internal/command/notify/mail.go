@@ -23,8 +23,9 @@ import (
 type mailer struct{ smtpurl.Config }
 
 // newMailSender returns the sender for an smtp:// URL.
-func newMail(u *url.URL) (sender, error) {
-	m := &mailer{smtpurl.Config{Port: smtpurl.DefaultSMTPPort, Auth: smtpurl.AuthUnknown, Encryption: smtpurl.EncAuto, UseStartTLS: true, ClientHost: "localhost"}}
+func newMailSender(u *url.URL) (sender, error) {
+	m := &mailer{smtpurl.Config{Port: smtpurl.DefaultSMTPPort, Auth: smtpurl.AuthUnknown, Encryption: smtpurl.EncAuto,
+		UseStartTLS: true, ClientHost: "localhost"}}
 	if err := m.SetURL(u); err != nil {
 		return nil, err
 	}
@@ -42,11 +43,11 @@ func (m *mailer) send(ctx context.Context, title, body string) error {
 	}
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
-	client, err := m.greet(conn)
+	client, err := m.startSession(conn)
 	if err != nil {
 		return err
 	}
-	if auth := m.auth(client); auth != nil {
+	if auth := m.chooseAuth(client); auth != nil {
 		if err := client.Auth(auth); err != nil {
 			return fmt.Errorf("authenticating: %w", err)
 		}
@@ -62,7 +63,7 @@ func (m *mailer) send(ctx context.Context, title, body string) error {
 }
 
 // startSession starts an SMTP session. It uses TLS if the URL requires it or the server offers it.
-func (m *mailer) greet(conn net.Conn) (*smtp.Client, error) {
+func (m *mailer) startSession(conn net.Conn) (*smtp.Client, error) {
 	config := &tls.Config{
 		ServerName:         m.Host,
 		MinVersion:         tls.VersionTLS12,
@@ -90,7 +91,7 @@ func (m *mailer) greet(conn net.Conn) (*smtp.Client, error) {
 }
 
 // chooseAuth returns the SMTP authentication mechanism to use, or nil if no login is needed.
-func (m *mailer) auth(client *smtp.Client) smtp.Auth {
+func (m *mailer) chooseAuth(client *smtp.Client) smtp.Auth {
 	_, offered := client.Extension("AUTH")
 	hasOnlyLogin := strings.Contains(offered, "LOGIN") && !strings.Contains(offered, "PLAIN") // as on Microsoft's servers
 	switch {
@@ -121,6 +122,7 @@ func (m *mailer) sendTo(client *smtp.Client, to, title, body string) error {
 	domain := m.FromAddress[strings.LastIndex(m.FromAddress, "@")+1:]
 	_, err = fmt.Fprintf(data, "From: %s\nTo: %s\nSubject: %s\nDate: %s\nMessage-ID: <%s@%s>\n"+
 		"MIME-Version: 1.0\nContent-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: 8bit\n\n%s\n",
-		from.String(), to, mime.QEncoding.Encode("utf-8", title), time.Now().Format(time.RFC1123Z), rand.Text(), domain, body)
+		from.String(), to, mime.QEncoding.Encode("utf-8", title), time.Now().Format(time.RFC1123Z), rand.Text(),
+		domain, body)
 	return errors.Join(err, data.Close())
 }

@@ -16,22 +16,23 @@ type Message struct {
 
 var (
 	// servicesWithTitle are the services that display a title. The others get the title as the first line.
-	titled = []string{"bark", "discord", "gotify", "join", "lark", "ntfy", "pushbullet", "pushover", "slack", "smtp", "teams", "telegram"}
+	servicesWithTitle = []string{"bark", "discord", "gotify", "join", "lark", "ntfy", "pushbullet", "pushover",
+		"slack", "smtp", "teams", "telegram"}
 	// plainTextServices are the services that display text unchanged once their markupOptions are removed. Any other
 	// service, including the receiver of a webhook, may interpret text as markup.
-	literal = []string{"gotify", "ntfy", "pushover", "smtp", "telegram", "twilio"}
+	plainTextServices = []string{"gotify", "ntfy", "pushover", "smtp", "telegram", "twilio"}
 )
 
 // maxBodyBytes is the size of a message body that Telegram and ntfy accept, with space left for the title.
-const longestBody = 3500
+const maxBodyBytes = 3500
 
 // splitByLength splits a long message at line boundaries into messages of acceptable size, each with the same title.
-func (m Message) parts() []Message {
+func (m Message) splitByLength() []Message {
 	size := 0
 	for i, line := range m.Lines {
 		size += len(line) + 1
-		if size > longestBody && i > 0 {
-			return append([]Message{{m.Title, m.Lines[:i]}}, Message{m.Title, m.Lines[i:]}.parts()...)
+		if size > maxBodyBytes && i > 0 {
+			return append([]Message{{m.Title, m.Lines[:i]}}, Message{m.Title, m.Lines[i:]}.splitByLength()...)
 		}
 	}
 	return []Message{m}
@@ -43,12 +44,12 @@ func (m Message) format(scheme string) (title, body string) {
 	var lines []string
 	for _, line := range append([]string{m.Title}, m.Lines...) {
 		line = withoutMentions(oneLine(line))
-		if !slices.Contains(literal, scheme) {
+		if !slices.Contains(plainTextServices, scheme) {
 			line = withoutMarkup(line)
 		}
 		lines = append(lines, line)
 	}
-	if slices.Contains(titled, scheme) {
+	if slices.Contains(servicesWithTitle, scheme) {
 		title, lines = lines[0], lines[1:]
 		// The title also stays in the body, since only the JSON form has a title, and not every receiver shows it.
 	} else if scheme == "generic" {
@@ -65,23 +66,24 @@ func oneLine(text string) string {
 
 // mentionPattern matches an @ that would mention a user or group in a chat. It does not match the @ in a name such as
 // volume.db@w1.
-var mention = regexp.MustCompile(`(?i)\B@|@(everyone|here|channel|room|all\b)`)
+var mentionPattern = regexp.MustCompile(`(?i)\B@|@(everyone|here|channel|room|all\b)`)
 
-func withoutMentions(text string) string { return mention.ReplaceAllString(text, "(at)$1") }
+func withoutMentions(text string) string { return mentionPattern.ReplaceAllString(text, "(at)$1") }
 
 var (
 	// markupLookalikes replaces the special characters of HTML, Markdown and their dialects by similar-looking ones,
 	// because no form of escaping works in all dialects.
-	lookalikes = strings.NewReplacer("<", "‹", ">", "›", "[", "(", "]", ")", "*", "∗", "`", "'", "~", "∼", "|", "¦", "#", "♯", `\`, "∖")
+	markupLookalikes = strings.NewReplacer("<", "‹", ">", "›", "[", "(", "]", ")", "*", "∗", "`", "'", "~", "∼", "|",
+		"¦", "#", "♯", `\`, "∖")
 	// markupUnderscores matches the underscores that may be read as markup. A single underscore within a word, as in
 	// shop_db, is not markup.
-	underscores = regexp.MustCompile(`__+|\b_|_\b`)
+	markupUnderscores = regexp.MustCompile(`__+|\b_|_\b`)
 	// replacedHCLList matches an HCL list of strings whose brackets have been replaced. The brackets can be restored
 	// safely, because a list before a full stop or the end of the line is not a Markdown link.
-	replacedList = regexp.MustCompile(`=\s\(("[\w./:-]+"(?:,\s"[\w./:-]+")*)\)(\.|$)`)
+	replacedHCLList = regexp.MustCompile(`=\s\(("[\w./:-]+"(?:,\s"[\w./:-]+")*)\)(\.|$)`)
 )
 
 func withoutMarkup(text string) string {
-	text = replacedList.ReplaceAllString(lookalikes.Replace(text), "= [$1]$2")
-	return underscores.ReplaceAllStringFunc(text, func(run string) string { return strings.Repeat("ˍ", len(run)) })
+	text = replacedHCLList.ReplaceAllString(markupLookalikes.Replace(text), "= [$1]$2")
+	return markupUnderscores.ReplaceAllStringFunc(text, func(run string) string { return strings.Repeat("ˍ", len(run)) })
 }

@@ -9,24 +9,24 @@ import (
 )
 
 // DeliveryTimeout is how long all deliveries of one run may take together.
-const Deadline = 15 * time.Second
+const DeliveryTimeout = 15 * time.Second
 
 // Delivery sends one message or heartbeat to one service.
 type Delivery func(context.Context) error
 
 // MessageDelivery returns a Delivery that sends m to the service at url.
-func To(url string, m Message) Delivery {
+func MessageDelivery(url string, m Message) Delivery {
 	return func(ctx context.Context) error {
-		if err := Check(url); err != nil {
+		if err := ValidateURL(url); err != nil {
 			return err
 		}
-		send, err := locate(url)
-		for _, part := range m.parts() {
+		send, err := newSender(url)
+		for _, part := range m.splitByLength() {
 			if title, body := part.format(Scheme(url)); err == nil {
 				err = send(ctx, title, body)
 			}
 		}
-		return cause(err)
+		return sanitizeError(err)
 	}
 }
 
@@ -35,19 +35,19 @@ func To(url string, m Message) Delivery {
 func Deliver(ctx context.Context, deliveries []Delivery) []error {
 	return parallel.Map(deliveries, parallel.All, func(deliver Delivery) error {
 		done := make(chan error, 1)
-		go func() { done <- guarded(func() error { return deliver(ctx) }) }()
+		go func() { done <- callWithRecover(func() error { return deliver(ctx) }) }()
 		select {
 		case err := <-done:
 			return err
 		case <-ctx.Done():
-			return errSlow
+			return errTimeout
 		}
 	})
 }
 
 // callWithRecover calls f, and converts a panic to an error. The error omits the panic's value, which may contain a
 // URL.
-func guarded(f func() error) (err error) {
+func callWithRecover(f func() error) (err error) {
 	defer func() {
 		if recover() != nil {
 			err = errors.New("the code for this service crashed")

@@ -28,7 +28,7 @@ const (
 
 func sendOne(t *testing.T, r *notifytest.Receiver, url string) notifytest.Received {
 	t.Helper()
-	if err := To(url, odd)(t.Context()); err != nil {
+	if err := MessageDelivery(url, odd)(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	got := r.Take()
@@ -69,11 +69,11 @@ func TestMail(t *testing.T) {
 	if !strings.Contains(got.Target, "AUTH PLAIN AG1lAGh1bnRlcjI=") || !strings.Contains(got.Target, "RCPT TO:<ops+swarm@example.com>") {
 		t.Errorf("the session was:\n%s", got.Target)
 	}
-	err := To(url+"refuse@example.com,ops@example.com", odd)(t.Context())
+	err := MessageDelivery(url+"refuse@example.com,ops@example.com", odd)(t.Context())
 	if err == nil || !strings.HasSuffix(err.Error(), "status 550") || len(r.Take()) != 1 {
 		t.Errorf("with one recipient refused: %v", err)
 	}
-	if err := To(url+"ops@example.com&requirestarttls=yes", odd)(t.Context()); err == nil || len(r.Take()) != 0 {
+	if err := MessageDelivery(url+"ops@example.com&requirestarttls=yes", odd)(t.Context()); err == nil || len(r.Take()) != 0 {
 		t.Errorf("without the TLS that is required: %v", err)
 	}
 }
@@ -83,14 +83,14 @@ func TestMailWithTLS(t *testing.T) {
 	for option, login := range map[string]string{"": "STARTTLS\nEHLO localhost\nAUTH LOGIN", "&encryption=ImplicitTLS": "AUTH PLAIN"} {
 		r := notifytest.SecureSMTP(t, option != "")
 		url := "smtp://me:hunter2@" + r.Address + mailbox + option
-		if err := To(url, odd)(t.Context()); err == nil || !strings.Contains(err.Error(), "certificate") {
+		if err := MessageDelivery(url, odd)(t.Context()); err == nil || !strings.Contains(err.Error(), "certificate") {
 			t.Errorf("%q, with a certificate that is not trusted: %v", option, err)
 		}
 		if got := sendOne(t, r, url+"&skiptlsverify=yes"); !strings.Contains(got.Target, login) {
 			t.Errorf("%q: the session was:\n%s", option, got.Target)
 		}
 	}
-	if err := To("smtp://"+notifytest.SMTP(t).Address+mailbox+"&encryption=ExplicitTLS", odd)(t.Context()); err == nil {
+	if err := MessageDelivery("smtp://"+notifytest.SMTP(t).Address+mailbox+"&encryption=ExplicitTLS", odd)(t.Context()); err == nil {
 		t.Error("a mail has gone out in clear, though its URL asks for TLS")
 	}
 }
@@ -99,10 +99,10 @@ func TestRedirectToALoginPageIsNoDelivery(t *testing.T) {
 	page := notifytest.HTTP(t)
 	proxy := httptest.NewServer(http.RedirectHandler("http://"+page.Address+"/login", http.StatusFound))
 	t.Cleanup(proxy.Close)
-	if err := To("generic+"+proxy.URL, odd)(t.Context()); err == nil || !strings.Contains(err.Error(), "redirects") {
+	if err := MessageDelivery("generic+"+proxy.URL, odd)(t.Context()); err == nil || !strings.Contains(err.Error(), "redirects") {
 		t.Errorf("the message is lost, and the error is %v", err)
 	}
-	err := Heartbeat(proxy.URL + "/hunter2")(t.Context())
+	err := HeartbeatDelivery(proxy.URL + "/hunter2")(t.Context())
 	if got := page.Take(); err != nil || len(got) != 1 || got[0].Header.Get("Referer") != "" {
 		t.Errorf("a heartbeat that is redirected: %v, %+v", err, got)
 	}
@@ -114,7 +114,7 @@ func TestTelegramOutOfReach(t *testing.T) {
 	http.DefaultTransport = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
 		return nil, errors.New("network is unreachable")
 	}}
-	if err := To("telegram://1:abc@telegram?chats=1", odd)(t.Context()); err == nil || !strings.Contains(err.Error(), "no route") {
+	if err := MessageDelivery("telegram://1:abc@telegram?chats=1", odd)(t.Context()); err == nil || !strings.Contains(err.Error(), "no route") {
 		t.Errorf("nothing was sent, and the error is %v", err)
 	}
 }
@@ -141,7 +141,7 @@ func TestTelegramShowsNoMarkup(t *testing.T) {
 		_ = json.Unmarshal(body, &sent)
 	})
 	for _, mode := range []string{"", "&parsemode=HTML", "&ParseMode=MarkdownV2", "&parse%6dode=Markdown"} {
-		if err := To("telegram://1:abc@telegram?chats=1"+mode, odd)(t.Context()); err != nil {
+		if err := MessageDelivery("telegram://1:abc@telegram?chats=1"+mode, odd)(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if sent.Mode != "HTML" || !strings.Contains(sent.Text, "On &lt;b&gt;w1&lt;/b&gt;: (at)everyone") {
@@ -158,16 +158,16 @@ func TestFailuresCostOneDeadlineAndQuoteNoURL(t *testing.T) {
 		send Delivery
 		want string
 	}{
-		{To("ntfy://"+r.Address+"/hang-hunter2?scheme=http", odd), "in time"},
-		{To("generic+http://"+r.Address+"/hang-hunter2", odd), "in time"},
-		{To("smtp://"+r.Address+"/?from=a@example.com&to=hunter2@example.com", odd), "in time"},
-		{To("generic+http://"+r.Address+"/refuse-hunter2", odd), "status 403"},
-		{To("ntfy://"+r.Address+"/refuse-hunter2?scheme=http", odd), "the service"},
-		{To("generic+https://"+r.Address+"/hunter2", odd), "TLS"},
-		{Heartbeat(closed.URL + "/hunter2"), "refused the connection"},
+		{MessageDelivery("ntfy://"+r.Address+"/hang-hunter2?scheme=http", odd), "in time"},
+		{MessageDelivery("generic+http://"+r.Address+"/hang-hunter2", odd), "in time"},
+		{MessageDelivery("smtp://"+r.Address+"/?from=a@example.com&to=hunter2@example.com", odd), "in time"},
+		{MessageDelivery("generic+http://"+r.Address+"/refuse-hunter2", odd), "status 403"},
+		{MessageDelivery("ntfy://"+r.Address+"/refuse-hunter2?scheme=http", odd), "the service"},
+		{MessageDelivery("generic+https://"+r.Address+"/hunter2", odd), "TLS"},
+		{HeartbeatDelivery(closed.URL + "/hunter2"), "refused the connection"},
 		{func(context.Context) error { panic("hunter2") }, "crashed"},
 	}
-	all := []Delivery{Heartbeat("http://" + r.Address + "/beat")}
+	all := []Delivery{HeartbeatDelivery("http://" + r.Address + "/beat")}
 	for _, c := range cases {
 		all = append(all, c.send)
 	}
@@ -199,20 +199,20 @@ func TestWrongURLs(t *testing.T) {
 		"ntfy://host.example/t?hunter2=1":   "missing",
 	} {
 		var wrong *URLError
-		if !errors.As(Check(raw), &wrong) || !strings.Contains(wrong.Problem, want) || wrong.Remedy == "" || strings.Contains(wrong.Problem+wrong.Remedy, "hunter2") {
+		if !errors.As(ValidateURL(raw), &wrong) || !strings.Contains(wrong.Problem, want) || wrong.Remedy == "" || strings.Contains(wrong.Problem+wrong.Remedy, "hunter2") {
 			t.Errorf("%q: %+v", raw, wrong)
 		}
 	}
-	if CheckHeartbeat("host.example/ping") == nil || CheckHeartbeat("https://host.example/ping") != nil {
+	if ValidateHeartbeatURL("host.example/ping") == nil || ValidateHeartbeatURL("https://host.example/ping") != nil {
 		t.Error("a heartbeat needs its scheme, and no more")
 	}
 }
 
 func TestCheckContactsNothing(t *testing.T) {
 	r := notifytest.HTTP(t)
-	for scheme := range services {
+	for scheme := range senderFactories {
 		for _, query := range []string{"", "?disabletls=yes"} {
-			_ = Check(scheme + "://" + url.UserPassword("me", "hunter2").String() + "@" + r.Address + "/x" + query)
+			_ = ValidateURL(scheme + "://" + url.UserPassword("me", "hunter2").String() + "@" + r.Address + "/x" + query)
 		}
 	}
 	if got := r.Take(); len(got) > 0 {
@@ -220,7 +220,7 @@ func TestCheckContactsNothing(t *testing.T) {
 	}
 }
 
-// The router would link senders that make the program 10 MB larger, see services.
+// The router would link senders that make the program 10 MB larger, see senderFactories.
 func TestRouterIsNotLinked(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".").Output()
 	if err != nil || strings.Contains(string(out), "shoutrrr/pkg/router") {

@@ -9,7 +9,7 @@ import (
 func TestALongMessageIsSplitAndLosesNoLine(t *testing.T) {
 	m := Message{Title: "shop is at risk", Lines: slices.Repeat([]string{strings.Repeat("x", 300)}, 40)}
 	var lines []string
-	for _, part := range m.parts() {
+	for _, part := range m.splitByLength() {
 		if _, body := part.format("generic"); len(body) > 4096 {
 			t.Errorf("a part has %d bytes", len(body))
 		}

@@ -18,7 +18,7 @@ import (
 
 // buildRunResult returns the problems and warnings of a backup block at the end of a run, from the block's last event
 // and the run's outcome.
-func (s *Notifier) runReport(e hookEvent, outcome assessment.Outcome) (r verdict.Night) {
+func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.Outcome) (r verdict.Night) {
 	if e.drilled != "" {
 		outcome.Made = e.others
 	}
@@ -31,12 +31,12 @@ func (s *Notifier) runReport(e hookEvent, outcome assessment.Outcome) (r verdict
 	case e.drilled != "":
 		r.Unjudged = true
 		r.Flaws = []verdict.Flaw{verdict.Other("drill", e.Backup, "the drill on "+e.where+" failed: "+failureCause(e),
-			nextStep(e.Remedy))}
+			remedyForNotification(e.Remedy))}
 		return r
 	case e.Event == eventFailed && newest == nil:
 		failure, isUnreached := v.Unreached(v.Cluster.Membership, e.Backup)
 		if !isUnreached {
-			failure = v.Failed(e.Backup, failureCause(e), nextStep(e.Remedy))
+			failure = v.Failed(e.Backup, failureCause(e), remedyForNotification(e.Remedy))
 			failure.Code, failure.Node = e.Code, e.where
 		}
 		r.Unjudged = true
@@ -49,15 +49,16 @@ func (s *Notifier) runReport(e hookEvent, outcome assessment.Outcome) (r verdict
 	r.Unjudged = s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Quorum.IsSwarmUsable()
 	r.Warnings = slices.Concat(s.Warnings, v.Changes(e.Backup), v.Cluster.Sources.StartFirstWarnings())
 	if e.Event == eventFailed && !alarmsExplainFailure(r, e.Code) {
-		r.Flaws = append(r.Flaws, verdict.Other("run "+e.Code, e.Backup, "the backup was made, but its run failed: "+failureCause(e), nextStep(e.Remedy)))
+		r.Flaws = append(r.Flaws, verdict.Other("run "+e.Code, e.Backup,
+			"the backup was made, but its run failed: "+failureCause(e), remedyForNotification(e.Remedy)))
 	}
 	r.Flaws = append(r.Flaws, damageFlaws(outcome.Damage, e.Backup, e.Event == eventSucceeded && r.IsWhole())...)
 	if newest == nil {
-		newest, r.IsSkipped = &s.Fresh, true
+		newest, r.IsSkipped = &s.RecentBackup, true
 	}
-	r.Flaws = append(r.Flaws, s.untriedDrill(newest)...)
-	if outcome.Seen != nil && outcome.Seen.Swarm != nil && !s.plannedHealthy {
-		r.Flaws = append(r.Flaws, marginFlaw(e.Backup, outcome.Seen.Swarm.Nodes)...)
+	r.Flaws = append(r.Flaws, s.incompleteDrillFlaws(newest)...)
+	if outcome.Seen != nil && outcome.Seen.Swarm != nil && !s.wasHealthyAtPlan {
+		r.Flaws = append(r.Flaws, quorumMarginFlaws(e.Backup, outcome.Seen.Swarm.Nodes)...)
 	}
 	return r
 }
@@ -77,27 +78,29 @@ func alarmsExplainFailure(r verdict.Night, code string) bool {
 
 // incompleteDrillFlaws returns a flaw if the backup's drill could not run or could not check all data, and otherwise
 // nil.
-func (s *Notifier) untriedDrill(b *state.Backup) []verdict.Flaw {
+func (s *Notifier) incompleteDrillFlaws(b *state.Backup) []verdict.Flaw {
 	if b.Checked == nil || b.Checked.Drill == nil {
 		return nil
 	}
 	d := b.Checked.Drill.Public()
 	if d.Untried != "" {
-		return []verdict.Flaw{verdict.Other("drill", b.Backup, "the drill on "+d.Node+" could not run: "+words.Clause(d.Untried), "requeen status")}
+		return []verdict.Flaw{verdict.Other("drill", b.Backup,
+			"the drill on "+d.Node+" could not run: "+words.Clause(d.Untried), "requeen status")}
 	}
 	d.Data = lists.Map(d.Data, func(data state.DrillData) state.DrillData {
 		data.Databases = nil // package verdict already reports the databases
 		return data
 	})
 	if ds := diag.From(drill.Failure(s.Config(), *b, d)); len(ds) > 0 {
-		return []verdict.Flaw{verdict.Other("drill", b.Backup, "in the drill on "+d.Node+", "+ds[0].Summary, "requeen status")}
+		return []verdict.Flaw{verdict.Other("drill", b.Backup, "in the drill on "+d.Node+", "+ds[0].Summary,
+			"requeen status")}
 	}
 	return nil
 }
 
 // quorumMarginFlaws returns a flaw that names the unreachable managers if the swarm would lose its quorum with one more
 // failure. It returns nil if all managers are up, however few there are.
-func marginFlaw(block string, nodes []state.SwarmNode) []verdict.Flaw {
+func quorumMarginFlaws(block string, nodes []state.SwarmNode) []verdict.Flaw {
 	var down []string
 	voters := 0
 	for i := range nodes {
@@ -111,7 +114,8 @@ func marginFlaw(block string, nodes []state.SwarmNode) []verdict.Flaw {
 	if len(down) == 0 || voters-len(down) > voters/2+1 {
 		return nil
 	}
-	text := fmt.Sprintf("%s %s down. If one more fails, the swarm loses its quorum", words.Plural(len(down), "manager ", "managers ")+words.List(down), words.Plural(len(down), "is", "are"))
+	text := fmt.Sprintf("%s %s down. If one more fails, the swarm loses its quorum",
+		words.Plural(len(down), "manager ", "managers ")+words.List(down), words.Plural(len(down), "is", "are"))
 	return []verdict.Flaw{verdict.Other("managers", block, text, "requeen status")}
 }
 
@@ -127,12 +131,12 @@ func failureCause(e hookEvent) string {
 
 // maxRemedyLength is the length of the longest remedy that fits a notification on a phone. A longer one is replaced,
 // because a truncated command is worse than none.
-const longestRemedy = 300
+const maxRemedyLength = 300
 
 // remedyForNotification returns remedy without secrets and with a command to run. It returns "requeen status" if remedy
 // is empty or too long.
-func nextStep(remedy string) string {
-	if remedy == "" || len(remedy) > longestRemedy {
+func remedyForNotification(remedy string) string {
+	if remedy == "" || len(remedy) > maxRemedyLength {
 		return "requeen status"
 	}
 	remedy = diag.Diagnostic{Remedy: remedy}.Hidden().Remedy
@@ -152,7 +156,8 @@ func damageFlaws(damage []repository.Finding, block string, isNewBackupWhole boo
 	for _, alike := range words.Alike(damage, assessment.DamageSummary) {
 		f := alike[len(alike)-1]
 		name := string(verdict.NewDamage) + " " + f.Repository + " " + f.Node
-		list = append(list, verdict.Other(name, block, assessment.DamageSummary(f)+". "+assessment.DamageDetail(f), remedy))
+		list = append(list,
+			verdict.Other(name, block, assessment.DamageSummary(f)+". "+assessment.DamageDetail(f), remedy))
 	}
 	return list
 }

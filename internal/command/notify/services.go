@@ -41,51 +41,51 @@ type sender func(ctx context.Context, title, body string) error
 // This table replaces shoutrrr's router, which would link the library's senders for generic and smtp. Those two can
 // execute a text/template, so the linker would keep every exported method of the whole program, about 10 MB. For those
 // schemes requeen uses only the library's parsers, and sends the message itself.
-var services = map[string]func(*url.URL) (sender, error){
-	"generic":    newWebhook,
-	"smtp":       newMail,
-	"bark":       library[bark.Service],
-	"discord":    library[discord.Service],
-	"gotify":     library[gotify.Service],
-	"googlechat": library[googlechat.Service],
-	"hangouts":   library[googlechat.Service],
-	"ifttt":      library[ifttt.Service],
-	"lark":       library[lark.Service],
-	"join":       library[join.Service],
-	"matrix":     library[matrix.Service],
-	"mattermost": library[mattermost.Service],
-	"mqtt":       library[mqtt.Service],
-	"mqtts":      library[mqtt.Service],
-	"notifiarr":  library[notifiarr.Service],
-	"ntfy":       library[ntfy.Service],
-	"opsgenie":   library[opsgenie.Service],
-	"pagerduty":  library[pagerduty.Service],
-	"pushbullet": library[pushbullet.Service],
-	"pushover":   library[pushover.Service],
-	"rocketchat": library[rocketchat.Service],
-	"signal":     library[signal.Service],
-	"signalgrid": library[signalgrid.Service],
-	"slack":      library[slack.Service],
-	"teams":      library[teams.Service],
-	"telegram":   newTelegram,
-	"twilio":     library[twilio.Service],
-	"wecom":      library[wecom.Service],
-	"zulip":      library[zulip.Service],
+var senderFactories = map[string]func(*url.URL) (sender, error){
+	"generic":    newWebhookSender,
+	"smtp":       newMailSender,
+	"bark":       shoutrrrSender[bark.Service],
+	"discord":    shoutrrrSender[discord.Service],
+	"gotify":     shoutrrrSender[gotify.Service],
+	"googlechat": shoutrrrSender[googlechat.Service],
+	"hangouts":   shoutrrrSender[googlechat.Service],
+	"ifttt":      shoutrrrSender[ifttt.Service],
+	"lark":       shoutrrrSender[lark.Service],
+	"join":       shoutrrrSender[join.Service],
+	"matrix":     shoutrrrSender[matrix.Service],
+	"mattermost": shoutrrrSender[mattermost.Service],
+	"mqtt":       shoutrrrSender[mqtt.Service],
+	"mqtts":      shoutrrrSender[mqtt.Service],
+	"notifiarr":  shoutrrrSender[notifiarr.Service],
+	"ntfy":       shoutrrrSender[ntfy.Service],
+	"opsgenie":   shoutrrrSender[opsgenie.Service],
+	"pagerduty":  shoutrrrSender[pagerduty.Service],
+	"pushbullet": shoutrrrSender[pushbullet.Service],
+	"pushover":   shoutrrrSender[pushover.Service],
+	"rocketchat": shoutrrrSender[rocketchat.Service],
+	"signal":     shoutrrrSender[signal.Service],
+	"signalgrid": shoutrrrSender[signalgrid.Service],
+	"slack":      shoutrrrSender[slack.Service],
+	"teams":      shoutrrrSender[teams.Service],
+	"telegram":   newTelegramSender,
+	"twilio":     shoutrrrSender[twilio.Service],
+	"wecom":      shoutrrrSender[wecom.Service],
+	"zulip":      shoutrrrSender[zulip.Service],
 }
 
 // markupOptions maps a URL scheme to the option that makes its service interpret a message as HTML, Markdown or JSON.
 var markupOptions = map[string]string{"telegram": "parsemode", "ntfy": "markdown", "discord": "json"}
 
 // shoutrrrSender returns the sender for a URL of the shoutrrr service S.
-func library[S any, P interface {
+func shoutrrrSender[S any, P interface {
 	*S
 	types.Service
 }](u *url.URL) (sender, error) {
-	return prepare(P(new(S)), u)
+	return initializeService(P(new(S)), u)
 }
 
 // initializeService initializes a shoutrrr service from a URL, without the URL's markup option, and returns its sender.
-func prepare(service types.Service, u *url.URL) (sender, error) {
+func initializeService(service types.Service, u *url.URL) (sender, error) {
 	if option := markupOptions[u.Scheme]; option != "" {
 		u.RawQuery = withoutOption(u.RawQuery, option)
 	}

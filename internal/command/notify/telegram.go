@@ -12,10 +12,10 @@ import (
 
 // newTelegramSender returns the sender for a telegram:// URL. It checks the library's HTTP requests itself, because the
 // library reports success unless Telegram's API has answered with an error.
-func newTelegram(u *url.URL) (sender, error) {
+func newTelegramSender(u *url.URL) (sender, error) {
 	service := new(telegram.Service)
-	client := new(watchedClient)
-	send, err := prepare(service, u)
+	client := new(errorRecordingClient)
+	send, err := initializeService(service, u)
 	service.SetHTTPClient(client)
 	return func(ctx context.Context, title, body string) error {
 		err := send(ctx, title, body)
@@ -24,10 +24,10 @@ func newTelegram(u *url.URL) (sender, error) {
 }
 
 // errorRecordingClient is an HTTP client that remembers the first failed request.
-type watchedClient struct{ failure error }
+type errorRecordingClient struct{ failure error }
 
-func (c *watchedClient) Do(request *http.Request) (*http.Response, error) {
-	answer, err := webClient.Do(request)
+func (c *errorRecordingClient) Do(request *http.Request) (*http.Response, error) {
+	answer, err := httpClient.Do(request)
 	c.failure = cmp.Or(c.failure, err)
 	if c.failure == nil && answer.StatusCode != http.StatusOK {
 		c.failure = fmt.Errorf("status %d", answer.StatusCode)

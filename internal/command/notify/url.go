@@ -15,7 +15,7 @@ type URLError struct{ Problem, Remedy string }
 func (e *URLError) Error() string { return e.Problem }
 
 // exampleURLs shows the URL format of common services, by scheme.
-var forms = map[string]string{
+var exampleURLs = map[string]string{
 	"discord":  "discord://TOKEN@WEBHOOK_ID",
 	"generic":  "generic+https://HOST/PATH",
 	"gotify":   "gotify://HOST/TOKEN",
@@ -31,65 +31,68 @@ func Scheme(raw string) string {
 	if scheme == "generic+https" || scheme == "generic+http" {
 		scheme = "generic"
 	}
-	if !found || services[scheme] == nil {
+	if !found || senderFactories[scheme] == nil {
 		return ""
 	}
 	return scheme
 }
 
 // ValidateURL returns a *URLError if raw is not a valid URL of a notification service. It contacts nothing.
-func Check(raw string) error {
-	u, err := parse(raw)
+func ValidateURL(raw string) error {
+	u, err := parseURL(raw)
 	scheme := Scheme(raw)
 	switch {
 	case err != nil:
 		return err
-	case isWeb(u):
+	case isHTTP(u):
 		return &URLError{"it is a plain web address, and names no service",
-			"For a webhook, write generic+" + u.Scheme + "://… For a service, use its own scheme, such as ntfy://… or slack://…"}
+			"For a webhook, write generic+" + u.Scheme + "://… For a service, use its own scheme, " +
+				"such as ntfy://… or slack://…"}
 	case scheme == "":
-		return &URLError{"it does not begin with a known service", "Begin it with one of these and ://: " + strings.Join(slices.Sorted(maps.Keys(services)), ", ") + "."}
+		return &URLError{"it does not begin with a known service",
+			"Begin it with one of these and ://: " + strings.Join(slices.Sorted(maps.Keys(senderFactories)), ", ") + "."}
 	case scheme == "matrix": // parsing a matrix URL would log in to the server
 		return nil
 	}
-	if guarded(func() error { _, err := locate(raw); return err }) == nil {
+	if callWithRecover(func() error { _, err := newSender(raw); return err }) == nil {
 		return nil
 	}
 	remedy := "Compare it with shoutrrr's documentation of " + scheme + "."
-	if form := forms[scheme]; form != "" {
+	if form := exampleURLs[scheme]; form != "" {
 		remedy = "Write it as " + form
 	}
 	return &URLError{fmt.Sprintf("a part of the URL is missing, or is not valid for %s", scheme), remedy}
 }
 
 // ValidateHeartbeatURL returns a *URLError if raw is not a valid HTTP or HTTPS URL. It contacts nothing.
-func CheckHeartbeat(raw string) error {
-	u, err := parse(raw)
-	if err == nil && (!isWeb(u) || u.Host == "") {
+func ValidateHeartbeatURL(raw string) error {
+	u, err := parseURL(raw)
+	if err == nil && (!isHTTP(u) || u.Host == "") {
 		return &URLError{"it is not a web address", "Write it as https://HOST/PATH"}
 	}
 	return err
 }
 
-func isWeb(u *url.URL) bool { return u.Scheme == "https" || u.Scheme == "http" }
+func isHTTP(u *url.URL) bool { return u.Scheme == "https" || u.Scheme == "http" }
 
-func parse(raw string) (*url.URL, error) {
+func parseURL(raw string) (*url.URL, error) {
 	if strings.ContainsFunc(raw, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }) {
 		return nil, &URLError{"it contains a space, a line break or an invisible character",
 			"Give one URL, on one line. Write a space within the URL as %20."}
 	}
 	u, err := url.Parse(raw)
 	if err != nil {
-		return nil, &URLError{"it is not a URL", "Remove quotes around it. In a password, write / as %2F, # as %23, ? as %3F and % as %25."}
+		return nil, &URLError{"it is not a URL",
+			"Remove quotes around it. In a password, write / as %2F, # as %23, ? as %3F and % as %25."}
 	}
 	return u, nil
 }
 
 // newSender returns the sender for a URL, whose scheme must be supported.
-func locate(raw string) (sender, error) {
-	u, err := parse(raw)
+func newSender(raw string) (sender, error) {
+	u, err := parseURL(raw)
 	if err != nil {
 		return nil, err
 	}
-	return services[Scheme(raw)](u)
+	return senderFactories[Scheme(raw)](u)
 }

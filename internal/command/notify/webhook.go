@@ -17,7 +17,7 @@ import (
 
 // newWebhookSender returns the sender for a URL with the scheme generic. It posts the message as text, or as JSON if
 // the URL has template=json.
-func newWebhook(u *url.URL) (sender, error) {
+func newWebhookSender(u *url.URL) (sender, error) {
 	config, _ := generic.DefaultConfig()
 	if err := config.SetURL(u); err != nil {
 		return nil, err
@@ -30,57 +30,58 @@ func newWebhook(u *url.URL) (sender, error) {
 	return func(ctx context.Context, title, body string) error {
 		content, contentType := []byte(body), "text/plain; charset=utf-8"
 		if isJSON {
-			fields := prefixed(u, generic.ExtraPrefixChar)
+			fields := optionsWithPrefix(u, generic.ExtraPrefixChar)
 			fields[config.TitleKey], fields[config.MessageKey] = title, body
 			content, _ = json.Marshal(fields) // a map of strings can always be encoded
 			contentType = config.ContentType
 		}
-		request, err := http.NewRequestWithContext(ctx, config.RequestMethod, config.WebhookURL().String(), bytes.NewReader(content))
+		request, err := http.NewRequestWithContext(ctx, config.RequestMethod, config.WebhookURL().String(),
+			bytes.NewReader(content))
 		if err != nil {
 			return err
 		}
 		request.Header.Set("Content-Type", contentType)
-		for name, value := range prefixed(u, generic.HeaderPrefixChar) {
-			request.Header.Set(camelHump.ReplaceAllString(name, "$1-$2"), value)
+		for name, value := range optionsWithPrefix(u, generic.HeaderPrefixChar) {
+			request.Header.Set(camelCaseBoundary.ReplaceAllString(name, "$1-$2"), value)
 		}
-		_, err = answerTo(request)
+		_, err = doRequest(request)
 		return err
 	}, nil
 }
 
 // camelCaseBoundary matches the places where a header name such as acceptLanguage needs a hyphen.
-var camelHump = regexp.MustCompile(`([a-z])([A-Z])`)
+var camelCaseBoundary = regexp.MustCompile(`([a-z])([A-Z])`)
 
 // optionsWithPrefix returns the query options of a URL whose names start with prefix. The prefix is removed from the
 // names.
-func prefixed(u *url.URL, mark rune) map[string]string {
+func optionsWithPrefix(u *url.URL, prefix rune) map[string]string {
 	options := map[string]string{}
 	for key, values := range u.Query() {
-		if name, found := strings.CutPrefix(key, string(mark)); found && name != "" {
+		if name, found := strings.CutPrefix(key, string(prefix)); found && name != "" {
 			options[name] = values[0]
 		}
 	}
 	return options
 }
 
-const mostRedirects = 10
+const maxRedirects = 10
 
 // httpClient refuses redirects that would drop the request's body. It also omits the Referer header, which would reveal
 // the URL to another server.
-var webClient = &http.Client{CheckRedirect: func(next *http.Request, before []*http.Request) error {
-	if next.ContentLength < before[0].ContentLength || len(before) >= mostRedirects {
+var httpClient = &http.Client{CheckRedirect: func(next *http.Request, before []*http.Request) error {
+	if next.ContentLength < before[0].ContentLength || len(before) >= maxRedirects {
 		return http.ErrUseLastResponse
 	}
 	next.Header.Del("Referer")
 	return nil
 }}
 
-const maxAnswer = 4 << 10
+const maxResponseBytes = 4 << 10
 
 // doRequest sends a request, and returns the first bytes of the response's body. It returns an error unless the status
 // is below 300.
-func answerTo(request *http.Request) ([]byte, error) {
-	answer, err := webClient.Do(request)
+func doRequest(request *http.Request) ([]byte, error) {
+	answer, err := httpClient.Do(request)
 	if err != nil {
 		return nil, err
 	}
@@ -88,6 +89,6 @@ func answerTo(request *http.Request) ([]byte, error) {
 	if answer.StatusCode >= http.StatusMultipleChoices {
 		return nil, fmt.Errorf("status %d", answer.StatusCode)
 	}
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswer)) // the request has arrived even if this fails
+	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxResponseBytes)) // the request has arrived even if this fails
 	return text, nil
 }

@@ -25,7 +25,7 @@ const longestAfter = 24 * time.Hour
 func (s *Runner) afterRun(ctx context.Context, opts BackupRunOptions) (progress execution.Progress, _ error) {
 	began := s.Now()
 	var untold error
-	if wasDrilling := os.Remove(s.driller.DrillingFile(opts.Name)) == nil; opts.After != "exited" && !wasDrilling {
+	if wasDrilling := os.Remove(s.driller.DrillMarkerPath(opts.Name)) == nil; opts.After != "exited" && !wasDrilling {
 		untold = opts.leave(began, began, false)
 		s.notifier.FailureHook(opts.Name, began, diag.Diagnostic{Severity: diag.Error, Summary: "The scheduled run was killed", Node: opts.On,
 			Detail: "Its process ended before the backup was made, perhaps because the host ran out of memory. requeen now scales up the services that it had scaled to 0.",

@@ -23,7 +23,9 @@ import (
 // checkAfterRun checks the applications at the end of a backup run, and returns the error that decides the run's exit
 // status. runErr is the error of the run's steps. Apart from that error, a backup run fails only if a service runs
 // without its data, or the state record is unusable. Even a failed run records which node holds each service's data.
-func (s *Runner) conclude(ctx context.Context, progress execution.Progress, runErr error) (execution.Progress, error) {
+func (s *Runner) checkAfterRun(
+	ctx context.Context, progress execution.Progress, runErr error,
+) (execution.Progress, error) {
 	if interrupt.Is(runErr) || errors.As(runErr, new(*locking.RetryableError)) {
 		return progress, runErr
 	}
@@ -55,6 +57,7 @@ func (s *Runner) conclude(ctx context.Context, progress execution.Progress, runE
 	texts := lists.Map(misplaced, func(f health.Finding) string {
 		return strings.TrimSpace(f.Name + " " + f.Text() + " " + f.Copies)
 	})
-	return progress, diag.Diagnostic{Severity: diag.Error, Code: diag.DataLeftBehind, Summary: summary.DescribeMisplaced(misplaced),
-		Detail: strings.Join(texts, " "), Remedy: view.Ways(document.TroubleOf(misplaced[0]))}
+	return progress, diag.Diagnostic{Severity: diag.Error, Code: diag.DataLeftBehind,
+		Summary: summary.DescribeMisplaced(misplaced),
+		Detail:  strings.Join(texts, " "), Remedy: view.Ways(document.TroubleOf(misplaced[0]))}
 }

@@ -90,7 +90,7 @@ func (opts BackupRunOptions) adapt(cfg *schema.Config) error {
 			r.SignKeyFile, r.SignKey = key, schema.Secret{}
 		}
 	}
-	return opts.useOwnKey(cfg)
+	return opts.useScheduleSSHKey(cfg)
 }
 
 // TestNotify sends test messages. With opts.Given it is the part that runs on a schedule's host.
@@ -98,5 +98,5 @@ func (s *Runner) TestNotify(ctx context.Context, opts BackupRunOptions) error {
 	if err := s.openGiven(opts); err != nil {
 		return err
 	}
-	return s.notifier.Test(ctx, opts.Name, opts.On, opts.Given != "")
+	return s.notifier.SendTestMessages(ctx, opts.Name, opts.On, opts.Given != "")
 }

@@ -26,7 +26,7 @@ func (s *Runner) prepareDrills(opts BackupRunOptions) (mayFollow bool, forgetKey
 	if opts.Last == "" || block.Schedule == nil {
 		return false, nil
 	}
-	_ = os.Remove(s.driller.DrillingFile(block.Name)) // a power failure may have left the file behind
+	_ = os.Remove(s.driller.DrillMarkerPath(block.Name)) // a power failure may have left the file behind
 	if block.DrillBudget == nil {
 		return false, nil
 	}
@@ -40,7 +40,7 @@ func (s *Runner) prepareDrills(opts BackupRunOptions) (mayFollow bool, forgetKey
 
 // runDrills drills applications from the backup that a run has made, after the run's result runErr has been reported. A
 // drill never changes that result, but new alarms are sent. It returns the updated observations.
-func (s *Runner) drill(
+func (s *Runner) runDrills(
 	ctx context.Context, opts BackupRunOptions, began time.Time, progress execution.Progress, runErr error,
 ) observation.Knowledge {
 	ctx, stop := terminal.Interruptible(ctx)
@@ -63,7 +63,7 @@ func (s *Runner) drill(
 	before := alarmKeys(s.stages.Outcome(progress), block.Name)
 	// Stop well before the next run is due, because the timer starts no run while this one is active.
 	end := began.Add(min(block.Schedule.Period(), 24*time.Hour) * 3 / 4) //
-	hasDrilled, err := s.driller.DrillInTurn(ctx, s.stages.Outcome(progress), block, *b, end)
+	hasDrilled, err := s.driller.DrillDueApplications(ctx, s.stages.Outcome(progress), block, *b, end)
 	if err != nil && ctx.Err() == nil {
 		s.Warn("The drills ended early", err)
 	}

@@ -47,7 +47,7 @@ func (s *Runner) leaveOverview(ctx context.Context, opts BackupRunOptions, known
 	if isScheduledRun := opts.On != ""; !isScheduledRun || !declaresOverview {
 		return known
 	}
-	r, known, err := s.monitor.Judge(ctx, known, status.Defaults())
+	r, known, err := s.monitor.BuildReport(ctx, known, status.Defaults())
 	if err == nil {
 		err = s.monitor.WriteOverview(b.Schedule.HTML, r, known.Latest)
 	}
@@ -67,7 +67,7 @@ func (s *Runner) leaveMetrics(ctx context.Context, opts BackupRunOptions, known 
 	if opts.On != "" {
 		series = seriesOf(s.Config(), opts.Name)
 	}
-	r, known, err := s.monitor.Judge(ctx, known, status.Defaults())
+	r, known, err := s.monitor.BuildReport(ctx, known, status.Defaults())
 	if err == nil {
 		err = statuscommand.WriteMetrics(opts.Textfile, r, series)
 	}

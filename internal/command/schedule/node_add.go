@@ -39,8 +39,10 @@ func (s *Runner) UndeclaredNodes(ctx context.Context) (*schema.Config, []*state.
 			Remedy: "to see why: requeen status"}
 	}
 	if unmatched := c.Membership.UnmatchedNodes(); len(unmatched) > 0 {
-		return nil, nil, diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't tell which node of the swarm is " + strings.Join(unmatched, ", "),
-			Detail: "A node could get a second block. Nothing was changed.", Remedy: "bring that host back, or remove its node block. To see what is wrong: requeen status"}
+		return nil, nil, diag.Diagnostic{Severity: diag.Error,
+			Summary: "requeen can't tell which node of the swarm is " + strings.Join(unmatched, ", "),
+			Detail:  "A node could get a second block. Nothing was changed.",
+			Remedy:  "bring that host back, or remove its node block. To see what is wrong: requeen status"}
 	}
 	return s.Config(), c.Drift.UndeclaredEntries(), nil
 }
@@ -78,8 +80,9 @@ func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summar
 	}
 	s.Screen(s.Out).Changes(p)
 	if progress, err = s.stages.ExecuteSchedules(ctx, progress, p); err != nil {
-		unfinished := diag.Diagnostic{Severity: diag.Error, Summary: "The node is declared, but scheduled runs may not reach it yet",
-			Detail: "The node's file was kept.", Remedy: "to update the schedules: requeen apply"}
+		unfinished := diag.Diagnostic{Severity: diag.Error,
+			Summary: "The node is declared, but scheduled runs may not reach it yet",
+			Detail:  "The node's file was kept.", Remedy: "to update the schedules: requeen apply"}
 		err = errors.Join(append(terminal.Explain(err), unfinished), err)
 	}
 	return summary.Of(progress), err
@@ -88,7 +91,8 @@ func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summar
 // createFile writes a node file, and fails if the file already exists.
 func createFile(f NodeFile) error {
 	if err := atomicfile.Create(f.Name, f.Text, 0o644); err != nil {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't write " + f.Name, Detail: err.Error() + ". Nothing was changed.",
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't write " + f.Name,
+			Detail: err.Error() + ". Nothing was changed.",
 			Remedy: "if a file with that name exists, rename it. Otherwise make the directory writable"}
 	}
 	return nil

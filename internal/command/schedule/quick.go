@@ -18,7 +18,7 @@ import (
 
 // validateOnlyFlag returns an error if -only names anything but applications, or is combined with options that apply
 // only to a block's regular run.
-func (opts BackupRunOptions) checkOnly() error {
+func (opts BackupRunOptions) validateOnlyFlag() error {
 	for _, part := range opts.Only {
 		name, isApplication := strings.CutPrefix(part, "application.")
 		if _, err := path.Match(part, ""); err != nil || !isApplication || name == "" {
@@ -29,8 +29,9 @@ func (opts BackupRunOptions) checkOnly() error {
 	}
 	hasRegularRunOptions := opts.Fresh > 0 || opts.Textfile+opts.On+opts.Last+opts.After != ""
 	if len(opts.Only) > 0 && hasRegularRunOptions {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "-only can't be used with -fresh, -textfile or the flags for schedules",
-			Detail: "A quick backup does not count as a run of its block.",
+		return diag.Diagnostic{Severity: diag.Error,
+			Summary: "-only can't be used with -fresh, -textfile or the flags for schedules",
+			Detail:  "A quick backup does not count as a run of its block.",
 			Remedy: "remove those flags. For regular backups of a few applications, " +
 				"add a backup block with applications { include }"}
 	}
@@ -39,31 +40,37 @@ func (opts BackupRunOptions) checkOnly() error {
 
 // runQuickBackup implements backup run -only. It fails unless the backup has a consistent copy of all data, and prints
 // the command that restores it.
-func (s *Runner) runQuick(ctx context.Context, opts BackupRunOptions, progress execution.Progress) (execution.Progress, error) {
-	b, progress, err := s.quickBackup(ctx, progress, opts.Name, opts.Only)
+func (s *Runner) runQuickBackup(
+	ctx context.Context, opts BackupRunOptions, progress execution.Progress,
+) (execution.Progress, error) {
+	b, progress, err := s.backUpApplications(ctx, progress, opts.Name, opts.Only)
 	torn := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Grade() == state.GradeTorn })
 	if err == nil && len(torn) > 0 {
-		err = diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Backup " + b.ID + " has no consistent copy of " + words.Some(lists.Map(torn, state.BackupData.ID)),
-			Detail: "The data changed while it was being read, so the application may not start from it.",
-			Remedy: "follow the advice in the note above, then make the backup again"}
+		err = diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed,
+			Summary: "Backup " + b.ID + " has no consistent copy of " + words.Some(lists.Map(torn, state.BackupData.ID)),
+			Detail:  "The data changed while it was being read, so the application may not start from it.",
+			Remedy:  "follow the advice in the note above, then make the backup again"}
 	}
 	if err == nil {
-		s.Printf("To go back to this state: requeen apply -restore=%s -only=%s\n", b.ID, words.Argument(strings.Join(opts.Only, ",")))
+		s.Printf("To go back to this state: requeen apply -restore=%s -only=%s\n", b.ID,
+			words.Argument(strings.Join(opts.Only, ",")))
 	}
 	return progress, locking.AsRetryable(err)
 }
 
 // backUpApplications backs up the applications in only, each written as application.NAME, with the settings of a backup
 // block. It returns an error unless all their data is in the backup.
-func (s *Runner) quickBackup(
+func (s *Runner) backUpApplications(
 	ctx context.Context, progress execution.Progress, block string, only []string,
 ) (state.Backup, execution.Progress, error) {
 	if s.Config().Backup(block).Applications == nil {
 		return state.Backup{}, progress, diag.Diagnostic{Severity: diag.Error, Code: diag.BackupPartial,
 			Summary: fmt.Sprintf("Backup %q can't select applications", block),
-			Detail:  "It has no applications block. No backup was made.", Remedy: "remove -only, or add this line to the block: applications {}"}
+			Detail:  "It has no applications block. No backup was made.",
+			Remedy:  "remove -only, or add this line to the block: applications {}"}
 	}
-	request := planning.Request{Targets: []string{plan.TargetBackup + block}, Backup: true, Quick: lists.Set(only), IsQuiet: s.JSON}
+	request := planning.Request{Targets: []string{plan.TargetBackup + block}, Backup: true, Quick: lists.Set(only),
+		IsQuiet: s.JSON}
 	p, progress, err := s.stages.Plan(ctx, progress, request)
 	if err != nil {
 		return state.Backup{}, progress, err

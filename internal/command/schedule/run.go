@@ -62,10 +62,10 @@ func (s *Runner) RunBackup(ctx context.Context, opts BackupRunOptions) (summary.
 func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress execution.Progress, _ error) {
 	s.ExpectBackup()
 	if opts.Rehearse {
-		return progress, s.rehearse(ctx, opts)
+		return progress, s.runPreflightCheck(ctx, opts)
 	}
 	began := s.Now()
-	if err := opts.checkOnly(); err != nil {
+	if err := opts.validateOnlyFlag(); err != nil {
 		return progress, err
 	}
 	if err := s.openGiven(opts); err != nil {
@@ -74,7 +74,7 @@ func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress
 		case opts.After == "exited": // the run itself has notified of the same
 		case s.Config() == nil:
 			inputs, environ, _ := opts.values()
-			s.notifier.ReportUnloaded(opts.Name, opts.On, opts.Given != "", schema.Options{Inputs: slices.Concat(s.Inputs, inputs), Environ: append(s.Environ(), environ...)}, err)
+			s.notifier.ReportConfigError(opts.Name, opts.On, opts.Given != "", schema.Options{Inputs: slices.Concat(s.Inputs, inputs), Environ: append(s.Environ(), environ...)}, err)
 		default:
 			s.notifier.ReportRun(opts.Name, began, err, s.stages.Outcome(progress))
 		}
@@ -100,7 +100,7 @@ func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress
 		return s.afterRun(ctx, opts)
 	}
 	drillsMayFollow, forgetKey := s.prepareDrills(opts)
-	finishUpkeep := s.limitUpkeep(opts, began)
+	finishUpkeep := s.limitMaintenanceToDaily(opts, began)
 	progress, err := s.backupRun(ctx, opts, began)
 	made := progress.NewBackups()
 	finishUpkeep(made.HasMade(opts.Name))
@@ -116,13 +116,13 @@ func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress
 	}
 	err = errors.Join(err, opts.record(run))
 	if opts.Last != "" && (err == nil || made.HasMade(opts.Name)) {
-		s.probeDaily(ctx, opts.Name)
+		s.probeSafetyDaily(ctx, opts.Name)
 	}
 	s.notifier.ReportRun(opts.Name, began, err, s.stages.Outcome(progress))
 	progress.Known = s.leaveMetrics(ctx, opts, progress.Known)
 	if drillsMayFollow {
 		defer forgetKey()
-		progress.Known = s.drill(ctx, opts, began, progress, err)
+		progress.Known = s.runDrills(ctx, opts, began, progress, err)
 	}
 	return progress, err
 }
@@ -156,7 +156,7 @@ func (s *Runner) backupOfRun(name string, made []state.Backup) (id string, at ti
 			return b.ID, b.TakenAt
 		}
 	}
-	return s.notifier.Fresh.ID, s.notifier.Fresh.TakenAt
+	return s.notifier.RecentBackup.ID, s.notifier.RecentBackup.TakenAt
 }
 
 func (opts BackupRunOptions) record(run state.ScheduledRun) error {
@@ -203,15 +203,15 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 	if s.isExpendable(opts) {
 		defer process.SetOOMScore(os.Getpid(), process.OOMRun)()
 	}
-	if err := s.checkPlace(ctx, opts); err != nil {
+	if err := s.checkSameRepository(ctx, opts); err != nil {
 		return progress, err
 	}
 	if progress, err = s.stages.ResumeUnattended(ctx, progress); err != nil {
 		return progress, locking.AsRetryable(err)
 	}
-	s.notifier.ForgetFailures() // what was told is the cut run's
+	s.notifier.ResetFailureHooks() // what was told is the cut run's
 	if len(opts.Only) > 0 {
-		return s.runQuick(ctx, opts, progress)
+		return s.runQuickBackup(ctx, opts, progress)
 	}
 	w := planning.Request{Targets: []string{plan.TargetBackup + opts.Name}, Backup: true}
 	p, progress, err := s.stages.Plan(ctx, progress, w)
@@ -223,7 +223,7 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 	}
 	newest := newestCounting(p, opts.Name)
 	if age := s.Now().Sub(newest.TakenAt); newest.ID != "" && age < opts.Fresh && !hasFailedSources(progress.Known.Latest, newest.ID) {
-		w.Backup, s.notifier.Fresh = false, newest
+		w.Backup, s.notifier.RecentBackup = false, newest
 		if p, progress, err = s.stages.Plan(ctx, progress, w); err != nil {
 			return progress, err
 		}
@@ -254,15 +254,15 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 	ctx = execution.WithProbesFor(ctx, p)
 	if len(p.Steps) > 0 {
 		if progress, err = s.stages.ExecuteUnattended(ctx, progress, p); err != nil {
-			return s.conclude(ctx, progress, locking.AsRetryable(err))
+			return s.checkAfterRun(ctx, progress, locking.AsRetryable(err))
 		}
 		for _, b := range progress.NewBackups().Made {
 			if err := assessment.SuspectError(&b); err != nil && b.Backup == opts.Name {
-				return s.conclude(ctx, progress, err)
+				return s.checkAfterRun(ctx, progress, err)
 			}
 		}
 	}
-	return s.conclude(ctx, progress, s.othersStart(planning.CheckBackupPlanned(p, opts.Name, w.Backup), upFor(), progress.Known.Latest))
+	return s.checkAfterRun(ctx, progress, s.othersStart(planning.CheckBackupPlanned(p, opts.Name, w.Backup), upFor(), progress.Known.Latest))
 }
 
 // leftBehind refuses the run of a schedule whose machine is no node of the swarm any more, since another

@@ -40,7 +40,7 @@ func (s *Runner) ProbeSafety(ctx context.Context, cfg *schema.Config, name strin
 	if known := status.SafetyOfKind(declared.URL); known != nil {
 		return *known
 	}
-	ctx, cancel := context.WithTimeout(ctx, catalog.StoreTime)
+	ctx, cancel := context.WithTimeout(ctx, catalog.ProbeTimeout)
 	defer cancel()
 	result := state.Safety{Result: state.SafetyUnknown, Reason: "the repository could not be opened", IsTransient: true}
 	if r, err := repository.Open(ctx, s.RepositoryOptions(cfg, declared, "")); err == nil {
@@ -53,13 +53,13 @@ func (s *Runner) ProbeSafety(ctx context.Context, cfg *schema.Config, name strin
 
 // probeSafetyDaily runs the safety check of each of a backup block's buckets at most once per UTC day, and stores the
 // results on the schedule's host. It queues a warning for each bucket that has become less safe.
-func (s *Runner) probeDaily(ctx context.Context, backup string) {
+func (s *Runner) probeSafetyDaily(ctx context.Context, backup string) {
 	results, history := map[string]state.Safety{}, map[string]safetyHistory{}
-	_ = s.readNote(safetyResultsFile, &results) // without results, each bucket is probed again
-	if err := s.readNote(safetyHistoryFile, &history); err != nil {
+	_ = s.readStateFile(safetyResultsFile, &results) // without results, each bucket is probed again
+	if err := s.readStateFile(safetyHistoryFile, &history); err != nil {
 		s.Warn("The earlier results of the buckets' safety checks can't be read", err)
-		history = s.rebuiltHistory(results)
-		s.writeNote(safetyHistoryFile, history)
+		history = s.rebuildHistory(results)
+		s.writeStateFile(safetyHistoryFile, history)
 	}
 	for _, name := range s.Config().Backup(backup).Places() {
 		url := s.Config().Repository(name).URL
@@ -67,20 +67,21 @@ func (s *Runner) probeDaily(ctx context.Context, backup string) {
 		isCheckedToday := results[key].CheckedAt.Format(time.DateOnly) == s.Now().UTC().Format(time.DateOnly)
 		if status.SafetyOfKind(url) == nil && !isCheckedToday {
 			results[key] = s.ProbeSafety(ctx, s.Config(), name)
-			history[name] = history[name].after(name, results[key])
-			s.writeNote(safetyHistoryFile, history)
-			s.writeNote(safetyResultsFile, results)
+			history[name] = history[name].withResult(name, results[key])
+			s.writeStateFile(safetyHistoryFile, history)
+			s.writeStateFile(safetyResultsFile, results)
 		}
 		// The notifier sends each text only once, unless the delivery failed.
 		if text := history[name].Warning; text != "" {
-			s.notifier.Warnings = append(s.notifier.Warnings, state.Problem{Code: diag.BackupsDeletable, Text: text, Remedy: status.SafetyRemedy})
+			s.notifier.Warnings = append(s.notifier.Warnings, state.Problem{Code: diag.BackupsDeletable, Text: text,
+				Remedy: status.SafetyRemedy})
 		}
 	}
 }
 
 // withResult returns the history of the named repository after a new result. It ignores a transient result, sets the
 // warning if the repository has become less safe, and clears the warning if it has become safer.
-func (h safetyHistory) after(name string, now state.Safety) safetyHistory {
+func (h safetyHistory) withResult(name string, now state.Safety) safetyHistory {
 	switch {
 	case now.IsTransient:
 		return h
@@ -100,7 +101,7 @@ func (h safetyHistory) after(name string, now state.Safety) safetyHistory {
 
 // rebuildHistory returns a replacement for a damaged history, made from the last results. A repository without a
 // conclusive result is marked as lost.
-func (s *Runner) rebuiltHistory(results map[string]state.Safety) map[string]safetyHistory {
+func (s *Runner) rebuildHistory(results map[string]state.Safety) map[string]safetyHistory {
 	history := map[string]safetyHistory{}
 	for _, r := range s.Config().Repositories {
 		history[r.Name] = safetyHistory{IsLost: true}
@@ -113,7 +114,7 @@ func (s *Runner) rebuiltHistory(results map[string]state.Safety) map[string]safe
 
 // readStateFile decodes a JSON file in the journal directory. A missing file is not an error, and leaves into
 // unchanged.
-func (s *Runner) readNote(name string, into any) error {
+func (s *Runner) readStateFile(name string, into any) error {
 	text, err := os.ReadFile(filepath.Join(s.JournalRoot(), name))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -125,7 +126,7 @@ func (s *Runner) readNote(name string, into any) error {
 }
 
 // writeStateFile stores value as JSON in the journal directory, and only warns if that fails.
-func (s *Runner) writeNote(name string, value any) {
+func (s *Runner) writeStateFile(name string, value any) {
 	text, _ := json.Marshal(value) // plain data can always be encoded
 	if err := atomicfile.Write(filepath.Join(s.JournalRoot(), name), text); err != nil {
 		s.Warn("The result of the bucket's safety check could not be saved", err)

@@ -22,7 +22,7 @@ func TestSafetyWarnsOfAWorseResult(t *testing.T) {
 	for day, result := range []state.Safety{deletable, month, timeout, month, week, week, timeout, deletable, timeout, deletable, month, unreadable, deletable} {
 		result.CheckedAt = time.Date(2026, 3, 1+day, 0, 0, 0, 0, time.UTC)
 		before := history.Warning
-		if history = history.after("bucket", result); history.Warning != "" && history.Warning != before {
+		if history = history.withResult("bucket", result); history.Warning != "" && history.Warning != before {
 			warned = append(warned, day)
 		}
 	}
@@ -48,7 +48,7 @@ func TestSafetyIsProbedDaily(t *testing.T) {
 		s := newRunner(t, cfg)
 		s.Journal = journal
 		s.Now = func() time.Time { return time.Date(2026, 3, 1, hour, 0, 0, 0, time.UTC) }
-		s.probeDaily(t.Context(), "state")
+		s.probeSafetyDaily(t.Context(), "state")
 	}
 	if requests.Load() != 2 {
 		t.Errorf("%d requests in two days", requests.Load())
@@ -60,8 +60,8 @@ func TestADamagedHistoryHidesNoWorseResult(t *testing.T) {
 	s := newRunner(t, &schema.Config{Repositories: []schema.Repository{{Name: "bucket", URL: url}}})
 	safe, deletable := state.Safety{Result: state.Safe}, state.Safety{Result: state.Deletable}
 	for _, results := range []map[string]state.Safety{nil, {status.SafetyKey(url): safe}} {
-		h := s.rebuiltHistory(results)["bucket"]
-		if h.after("bucket", deletable).Warning == "" || h.after("bucket", safe).Warning != "" {
+		h := s.rebuildHistory(results)["bucket"]
+		if h.withResult("bucket", deletable).Warning == "" || h.withResult("bucket", safe).Warning != "" {
 			t.Errorf("with the results %v, the history is %+v", results, h)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 // useScheduleSSHKey makes a run use its schedule's own SSH key, if it has one, for SFTP servers and for the nodes that
 // accept the key. It changes the connections in cfg, and sets RQ_SSH_CONFIG.
-func (opts BackupRunOptions) useOwnKey(cfg *schema.Config) error {
+func (opts BackupRunOptions) useScheduleSSHKey(cfg *schema.Config) error {
 	config := host.OwnSSHConfig(filepath.Dir(opts.Given))
 	if opts.Given == "" || config == "" {
 		return nil

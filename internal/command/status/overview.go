@@ -13,7 +13,8 @@ import (
 func (s *Monitor) WriteOverview(file string, r *status.Report, seen *state.State) error {
 	text := ui.Public(ui.Overview{Config: s.Config(), Repositories: seen.Repositories, Report: r, Now: s.Now().Local()})
 	if err := atomicfile.WriteMode(file, []byte(text), 0o644); err != nil {
-		return diag.Diagnostic{Severity: diag.Error, Summary: file + " can't be written", Detail: err.Error() + ".", Remedy: "name a file in a directory that exists, and that you may write to"}
+		return diag.Diagnostic{Severity: diag.Error, Summary: file + " can't be written", Detail: err.Error() + ".",
+			Remedy: "name a file in a directory that exists, and that you may write to"}
 	}
 	return nil
 }

@@ -37,7 +37,8 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 			Detail: fmt.Sprintf("A check takes seconds, and -interval is %s.", opts.Interval), Remedy: "use at least 1s"}
 	}
 	if opts.IfLost && (opts.Watch || opts.Textfile != "" || opts.HTML != "") {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "-if-lost can't be used with -watch, -textfile or -html", Remedy: "run them as separate commands"}
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-if-lost can't be used with -watch, -textfile or -html",
+			Remedy: "run them as separate commands"}
 	}
 	if err := s.Open(); err != nil {
 		return err
@@ -48,16 +49,16 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 	last := status.Unsure
 	sizes := &repositorySizes{}
 	for {
-		r, known, err := s.judge(ctx, observation.Knowledge{}, opts.Thresholds, sizes)
+		r, known, err := s.buildReportWithSizes(ctx, observation.Knowledge{}, opts.Thresholds, sizes)
 		switch {
 		case ctx.Err() != nil && opts.Watch:
-			return verdictStatus(last)
+			return exitStatusFor(last)
 		case err != nil:
 			return err
 		}
 		last = r.Verdict
 		if opts.Textfile != "" {
-			if err := metricsFile(opts.Textfile, view.Metrics(r)); err != nil {
+			if err := writeMetricsFile(opts.Textfile, view.Metrics(r)); err != nil {
 				return err
 			}
 		}
@@ -70,11 +71,11 @@ func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
 			return err
 		}
 		if !opts.Watch {
-			return verdictStatus(last)
+			return exitStatusFor(last)
 		}
 		select {
 		case <-ctx.Done():
-			return verdictStatus(last)
+			return exitStatusFor(last)
 		case <-time.After(opts.Interval):
 		}
 	}
@@ -97,7 +98,7 @@ func (s *Monitor) showLosses(ctx context.Context, isAll bool) error {
 }
 
 // exitStatusFor returns the exit status for a verdict as an error, or nil for status 0.
-func verdictStatus(v status.Verdict) error {
+func exitStatusFor(v status.Verdict) error {
 	switch v {
 	case status.Attention:
 		return terminal.ExitStatus(diag.ExitChanges)
@@ -133,14 +134,15 @@ func (s *Monitor) showStatus(r *status.Report, opts StatusOptions) error {
 // WriteMetrics writes a report's metrics to a file for node_exporter's textfile collector. series selects the backup
 // blocks to include.
 func WriteMetrics(file string, r *status.Report, series func(backup string) bool) error {
-	return metricsFile(file, view.MetricsOf(r, series))
+	return writeMetricsFile(file, view.MetricsOf(r, series))
 }
 
 // writeMetricsFile writes text to a .prom file. The write is atomic and the file is world-readable, because the
 // collector may read it at any time as another user.
-func metricsFile(file, text string) error {
+func writeMetricsFile(file, text string) error {
 	if !strings.HasSuffix(file, ".prom") {
-		return diag.Diagnostic{Severity: diag.Error, Summary: file + " does not end in .prom", Detail: "node_exporter reads only .prom files.", Remedy: "use a .prom file in -textfile"}
+		return diag.Diagnostic{Severity: diag.Error, Summary: file + " does not end in .prom",
+			Detail: "node_exporter reads only .prom files.", Remedy: "use a .prom file in -textfile"}
 	}
 	return atomicfile.WriteMode(file, []byte(text), 0o644)
 }

@@ -25,23 +25,23 @@ type Received struct {
 type Receiver struct {
 	Address string // host:port
 
-	mu  sync.Mutex
-	got []Received
+	mu       sync.Mutex
+	received []Received
 }
 
 // Take returns everything that was received since the previous call.
 func (r *Receiver) Take() []Received {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	got := r.got
-	r.got = nil
+	got := r.received
+	r.received = nil
 	return got
 }
 
 func (r *Receiver) add(got Received) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.got = append(r.got, got)
+	r.received = append(r.received, got)
 }
 
 // HTTP starts a web server on the loopback address. If a request's path contains "refuse", it answers with status 403
@@ -107,15 +107,15 @@ func (r *Receiver) serveMail(listener net.Listener, startTLS *tls.Config) *Recei
 			if err != nil {
 				return
 			}
-			go r.session(conn, startTLS)
+			go r.serveSMTPSession(conn, startTLS)
 		}
 	}()
 	return r
 }
 
-func (r *Receiver) session(conn net.Conn, startTLS *tls.Config) {
+func (r *Receiver) serveSMTPSession(conn net.Conn, startTLS *tls.Config) {
 	defer func() { _ = conn.Close() }()
-	c, said, offer := textproto.NewConn(conn), "", "AUTH PLAIN"
+	c, transcript, offer := textproto.NewConn(conn), "", "AUTH PLAIN"
 	if startTLS != nil {
 		offer = "STARTTLS"
 	}
@@ -124,7 +124,7 @@ func (r *Receiver) session(conn net.Conn, startTLS *tls.Config) {
 		if err != nil {
 			return
 		}
-		said += line + "\n"
+		transcript += line + "\n"
 		switch verb, _, _ := strings.Cut(line, " "); {
 		case verb == "EHLO":
 			answer = "250-hello\r\n250 " + offer
@@ -141,7 +141,7 @@ func (r *Receiver) session(conn net.Conn, startTLS *tls.Config) {
 			_ = c.PrintfLine("354 go on")
 			header, _ := c.ReadMIMEHeader()
 			body, _ := c.ReadDotBytes()
-			r.add(Received{said, http.Header(header), string(body)})
+			r.add(Received{transcript, http.Header(header), string(body)})
 			answer = "250 taken"
 		default:
 			answer = "250 ok"

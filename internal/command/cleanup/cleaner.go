@@ -23,8 +23,8 @@ func New(ws *workspace.Workspace) *Cleaner {
 	return &Cleaner{Workspace: ws, observer: observation.NewObserver(ws)}
 }
 
-// observeHolders observes the cluster, including the containers with which recoveries protect volumes.
-func (s *Cleaner) observeHolders(ctx context.Context) (*state.State, error) {
+// observeWithVolumeHolders observes the cluster, including the containers with which recoveries protect volumes.
+func (s *Cleaner) observeWithVolumeHolders(ctx context.Context) (*state.State, error) {
 	return s.observer.Observe(ctx, observe.Options{VolumeHolders: true})
 }
 

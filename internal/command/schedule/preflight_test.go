@@ -7,10 +7,10 @@ import (
 
 // A copy's disk that is not mounted must not end the backups to the other repositories.
 func TestRunsGoOnWithOneRepository(t *testing.T) {
-	if isElsewhere([]error{nil, errElsewhere}) || isElsewhere([]error{errors.New("no answer")}) || isElsewhere(nil) {
+	if seesOnlyDifferentRepositories([]error{nil, errDifferentRepository}) || seesOnlyDifferentRepositories([]error{errors.New("no answer")}) || seesOnlyDifferentRepositories(nil) {
 		t.Error("runs are refused, though a repository may be the same")
 	}
-	if !isElsewhere([]error{errElsewhere, errors.New("no answer")}) {
+	if !seesOnlyDifferentRepositories([]error{errDifferentRepository, errors.New("no answer")}) {
 		t.Error("runs go on, though no repository is known to be the same")
 	}
 }

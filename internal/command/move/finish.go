@@ -28,65 +28,66 @@ import (
 
 // finish completes a successful cut-over: it makes the first backup on the new nodes, installs their schedules, and
 // reports the tasks that are left for the user.
-func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) error {
-	s := c.after
+func (c *cutOverRun) finish(ctx context.Context, m *state.Move, digest string) error {
+	view := c.viewAfter
 	if len(m.Applications) > 0 {
-		s = c.before
+		view = c.viewBefore
 	}
-	defer func() { s.runner.SendMessages(s.progress) }()
-	c.dropCopies(ctx, s, m)
-	c.command.addTasks(s.runner.Executor.CompareWithBackups(ctx, s.progress.Known, c.comparisons(m))...)
+	defer func() { view.runner.SendMessages(view.progress) }()
+	c.removeUnusedCopies(ctx, view, m)
+	c.mover.addTasks(view.runner.Executor.CompareWithBackups(ctx, view.progress.Known, c.backupComparisons(m))...)
 	following := &plan.Plan{FirstBackups: []string{m.Block}, Steps: []plan.Step{{Kind: plan.AwaitServices}}}
-	err := c.mayGoOn()
+	err := c.checkNotInterrupted()
 	if err == nil {
-		err = c.command.in(s, func(progress execution.Progress) (execution.Progress, error) {
-			return s.runner.MakeFollowingBackups(ctx, progress, following, execution.Options{})
+		err = c.mover.runInView(view, func(progress execution.Progress) (execution.Progress, error) {
+			return view.runner.MakeFollowingBackups(ctx, progress, following, execution.Options{})
 		})
 	}
-	if due := workflow.DeclaredSchedules(s.Config()); len(due) > 0 && !interrupt.Is(err) {
-		err = c.command.in(s, func(progress execution.Progress) (execution.Progress, error) {
-			return s.runner.FinishWithSchedules(ctx, progress, following, due, err)
+	if due := workflow.DeclaredSchedules(view.Config()); len(due) > 0 && !interrupt.Is(err) {
+		err = c.mover.runInView(view, func(progress execution.Progress) (execution.Progress, error) {
+			return view.runner.FinishWithSchedules(ctx, progress, following, due, err)
 		})
 	}
-	text, left := c.outcome(m, s)
+	text, tasks := c.describeOutcome(m, view)
 	isInOutcome := func(h plan.Hazard) bool {
 		return h.Step > 0 && (h.Code == diag.ServiceAdapted || h.Code == diag.ConstraintDropped)
 	}
-	c.command.addTasks(slices.DeleteFunc(c.hazards, isInOutcome)...)
+	c.mover.addTasks(slices.DeleteFunc(c.hazards, isInOutcome)...)
 	c.emitStep(apply.StepDone)
-	remedies := lists.Map(left, func(h plan.Hazard) string { return h.Remedy })
+	remedies := lists.Map(tasks, func(h plan.Hazard) string { return h.Remedy })
 	c.emit(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(remedies, " ")})
-	if !s.JSON {
-		s.Screen(s.Out).Outcome(text)
-		c.command.addTasks(left...)
+	if !view.JSON {
+		view.Screen(view.Out).Outcome(text)
+		c.mover.addTasks(tasks...)
 	}
 	if err != nil {
-		return withCause("The move is done, but the first backup or the installation of the schedule did not finish",
+		return moveError("The move is done, but the first backup or the installation of the schedule did not finish",
 			err, "to try again: requeen apply")
 	}
 	return nil
 }
 
 // backupComparisons lists the moved services and containers that should be compared with the move's last backup.
-func (c *cutOver) comparisons(m *state.Move) []document.Comparison {
-	block := c.before.Config().Backup(m.Block)
+func (c *cutOverRun) backupComparisons(m *state.Move) []document.Comparison {
+	block := c.viewBefore.Config().Backup(m.Block)
 	if block == nil || m.Backup == "" {
 		return nil
 	}
 	// This machine may not have the unlock key for the backup of an auto-locked swarm.
-	needsUnlockKey := c.record.latest().Swarm != nil && c.record.latest().Swarm.Autolock //
+	needsUnlockKey := c.recordView.lastObservation().Swarm != nil && c.recordView.lastObservation().Swarm.Autolock //
 	moved := document.Comparison{Repository: block.Repository, Backup: m.Backup}
 	for _, s := range lists.Filter(m.Services, func(s state.MovedService) bool { return s.Ran && !needsUnlockKey }) {
 		moved.Services = append(moved.Services, s.Name)
 	}
 	for _, o := range lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.IsSteady && o.IsHeld }) {
-		moved.Containers = append(moved.Containers, document.ComparedContainer{Source: state.ContainerID(o.Name, o.Node), Node: cmp.Or(m.Successors()[o.Node], o.Node)})
+		moved.Containers = append(moved.Containers, document.ComparedContainer{Source: state.ContainerID(o.Name,
+			o.Node), Node: cmp.Or(m.Successors()[o.Node], o.Node)})
 	}
 	return []document.Comparison{moved}
 }
 
 // removeUnusedCopies deletes the data that was copied ahead to the new nodes, but that no restore has used.
-func (c *cutOver) dropCopies(ctx context.Context, s *clusterView, m *state.Move) {
+func (c *cutOverRun) removeUnusedCopies(ctx context.Context, s *clusterView, m *state.Move) {
 	st, err := s.observe(ctx)
 	if err != nil {
 		return
@@ -102,9 +103,9 @@ func (c *cutOver) dropCopies(ctx context.Context, s *clusterView, m *state.Move)
 }
 
 // describeOutcome returns the summary of a finished move, and the tasks that are left for the user.
-func (c *cutOver) outcome(m *state.Move, newSide *clusterView) (text string, left []plan.Hazard) {
+func (c *cutOverRun) describeOutcome(m *state.Move, newView *clusterView) (text string, tasks []plan.Hazard) {
 	add := func(kind document.TaskKind, instruction string, commands ...string) {
-		left = append(left, plan.Hazard{Remedy: instruction}.AsTask(kind, commands...))
+		tasks = append(tasks, plan.Hazard{Remedy: instruction}.AsTask(kind, commands...))
 	}
 	old := words.Some(m.Origins())
 	text = "The applications run on " + words.Some(m.Targets()) + "."
@@ -112,43 +113,44 @@ func (c *cutOver) outcome(m *state.Move, newSide *clusterView) (text string, lef
 		text += fmt.Sprintf(" They were down for at most %s.", words.Span(c.downtime))
 	}
 	for _, n := range m.Nodes {
-		switch from, to := c.during.Config().Node(n.Name), c.during.Config().Node(n.To); {
+		switch from, to := c.viewDuring.Config().Node(n.Name), c.viewDuring.Config().Node(n.To); {
 		case from == nil || to == nil:
-		case movesNoFixedPort(m, newSide.latest()): // an observation does not show networks or random ports
+		case movesOnlyServicesWithoutPorts(m, newView.lastObservation()): // an observation does not show networks or random ports
 			add(document.TaskOptional, fmt.Sprintf(
 				"If a moved service uses the host network or a random host port, point its clients to %s (%s).",
 				to.Name, to.Address))
 		default:
-			add(document.TaskRequired, fmt.Sprintf("Where DNS or a proxy points to %s (%s), point it to %s (%s).", from.Name, from.Address, to.Name, to.Address))
+			add(document.TaskRequired, fmt.Sprintf("Where DNS or a proxy points to %s (%s), point it to %s (%s).",
+				from.Name, from.Address, to.Name, to.Address))
 		}
 	}
-	if newSide.latest() != nil && newSide.latest().Swarm != nil {
-		for _, change := range deploymentChanges(m, newSide.latest()) {
+	if newView.lastObservation() != nil && newView.lastObservation().Swarm != nil {
+		for _, change := range deploymentChanges(m, newView.lastObservation()) {
 			add(document.TaskRequired, change)
 		}
 	}
 	if len(m.Applications) > 0 {
-		if len(c.reviewed.Move.SetAside) > 0 {
+		if len(c.approvedPlan.Move.SetAside) > 0 {
 			add(document.TaskOptional,
 				fmt.Sprintf("Delete the data that was set aside on %s once you trust the move", old),
 				"requeen host cleanup -without-copy "+strings.Join(m.Origins(), " "))
 		}
-		if seen := newSide.latest(); seen != nil && len(cluster.Differences(newSide.Config(), seen)) > 0 {
+		if seen := newView.lastObservation(); seen != nil && len(cluster.Differences(newView.Config(), seen)) > 0 {
 			add(document.TaskRequired, "Apply the node changes that were postponed during the move", "requeen apply")
 		}
-		return text, left
+		return text, tasks
 	}
 	add(document.TaskRequired,
 		fmt.Sprintf("Remove the block of %s from the configuration, but keep the replaces argument. "+
 			"Where another block names %[1]s, write the new name. Then", old), "requeen apply")
 	add(document.TaskOptional, fmt.Sprintf("Switch %s off once you trust the move. Its data has not been deleted. "+
 		"Anything that runs there outside Docker, such as cron jobs, has not moved.", old))
-	return text, left
+	return text, tasks
 }
 
 // movesOnlyServicesWithoutPorts reports whether a move keeps the old nodes, and moves only services that publish no
 // fixed port. It returns false if that is unknown.
-func movesNoFixedPort(m *state.Move, now *state.State) bool {
+func movesOnlyServicesWithoutPorts(m *state.Move, now *state.State) bool {
 	if len(m.Applications) == 0 || len(m.Containers) > 0 {
 		return false
 	}
@@ -166,7 +168,8 @@ func movesNoFixedPort(m *state.Move, now *state.State) bool {
 func deploymentChanges(m *state.Move, now *state.State) (lines []string) {
 	for _, n := range m.Nodes {
 		if h := now.Host(n.To); h != nil && h.NodeID() != "" && h.NodeID() != n.ID {
-			lines = append(lines, fmt.Sprintf("Where a panel names the node ID of %s (%s), enter that of %s: %s", n.Name, n.ID, n.To, h.NodeID()))
+			lines = append(lines, fmt.Sprintf("Where a panel names the node ID of %s (%s), enter that of %s: %s",
+				n.Name, n.ID, n.To, h.NodeID()))
 		}
 	}
 	services := map[string][]string{} // service names by the description of the change
@@ -198,39 +201,41 @@ func deploymentChanges(m *state.Move, now *state.State) (lines []string) {
 
 // explainFailure converts the error of a cut-over to a message that gives the cause, and says on which nodes the
 // applications now run.
-func (c *cutOver) failure(m *state.Move, err error) error {
-	var failed *Error
+func (c *cutOverRun) explainFailure(m *state.Move, err error) error {
+	var failed *CutOverError
 	if !errors.As(err, &failed) {
 		if interrupt.Is(err) {
 			return &apply.InterruptedError{Done: "nothing was stopped", Next: "to move: requeen apply -cut-over"}
 		}
 		return err
 	}
-	old, next := words.Some(m.Origins()), words.Some(m.Targets())
+	oldNodes, newNodes := words.Some(m.Origins()), words.Some(m.Targets())
 	switch {
-	case failed.IsBack && c.trouble == nil && c.wasInterrupted:
-		return &apply.InterruptedError{Done: "the applications run on " + old + " again", Next: "to move: requeen apply -cut-over"}
-	case failed.IsBack && c.trouble == nil:
-		d := withCause("The cut-over failed, and the applications run on "+old+" again", failed.Cause,
+	case failed.HasReturned && c.returnProblems == nil && c.wasInterrupted:
+		return &apply.InterruptedError{Done: "the applications run on " + oldNodes + " again",
+			Next: "to move: requeen apply -cut-over"}
+	case failed.HasReturned && c.returnProblems == nil:
+		d := moveError("The cut-over failed, and the applications run on "+oldNodes+" again", failed.Cause,
 			"once the cause is fixed, try again: requeen apply -cut-over")
-		if c.hadStarted {
-			d.Detail += fmt.Sprintf(" Data written on %s in the meantime stays in the volumes there.", next)
+		if c.hadStartedNewNodes {
+			d.Detail += fmt.Sprintf(" Data written on %s in the meantime stays in the volumes there.", newNodes)
 		}
 		return d
-	case failed.IsBack:
-		return withCause("The cut-over failed, and "+old+" could not be fully returned to the earlier state",
-			errors.Join(failed.Cause, c.trouble), "to see the current state: requeen status")
+	case failed.HasReturned:
+		return moveError("The cut-over failed, and "+oldNodes+" could not be fully returned to the earlier state",
+			errors.Join(failed.Cause, c.returnProblems), "to see the current state: requeen status")
 	case m.IsDecided():
-		return withCause("The applications run on "+next+", but the move is not finished", failed.Cause,
+		return moveError("The applications run on "+newNodes+", but the move is not finished", failed.Cause,
 			"once the cause is fixed, finish the move: requeen apply -cut-over")
 	}
-	return withCause("The cut-over is not finished, and the applications may be down", errors.Join(failed.Cause, failed.Return),
-		"To continue: requeen apply -cut-over. To return to "+old+": requeen abandon")
+	return moveError("The cut-over is not finished, and the applications may be down",
+		errors.Join(failed.Cause, failed.ReturnErr),
+		"To continue: requeen apply -cut-over. To return to "+oldNodes+": requeen abandon")
 }
 
 // moveError returns the diagnostic for a failed move, with the text of cause as its detail. It keeps the remedies of
 // cause, except those that recommend requeen apply or requeen status, which apply only outside a move.
-func withCause(summary string, cause error, remedy string) diag.Diagnostic {
+func moveError(summary string, cause error, remedy string) diag.Diagnostic {
 	var details []string
 	causes := terminal.Explain(cause)
 	if interrupt.Is(cause) {
@@ -243,5 +248,6 @@ func withCause(summary string, cause error, remedy string) diag.Diagnostic {
 			details = append(details, words.Sentence(words.Capital(d.Remedy)))
 		}
 	}
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: summary, Detail: strings.Join(strings.Fields(strings.Join(details, " ")), " "), Remedy: remedy}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: summary,
+		Detail: strings.Join(strings.Fields(strings.Join(details, " ")), " "), Remedy: remedy}
 }

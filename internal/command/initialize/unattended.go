@@ -15,10 +15,10 @@ import (
 
 // backupRunAllowance is added to a schedule's period to get max_age, so that a backup does not become overdue while the
 // next one is being made.
-const runTime = 2 * time.Hour
+const backupRunAllowance = 2 * time.Hour
 
 // configureUnattendedRuns adds retention rules, a schedule and notifications to a backup block.
-func (m *maker) nights(b *schema.Backup) {
+func (m *maker) configureUnattendedRuns(b *schema.Backup) {
 	block := "backup " + b.Name
 	hourly := hourlyRetention(m.in.Schedule)
 	if m.in.IsUnused && !m.in.ForRecovery {
@@ -33,7 +33,7 @@ func (m *maker) nights(b *schema.Backup) {
 		}
 	}
 	if m.in.Schedule != nil {
-		m.schedule(b)
+		m.configureSchedule(b)
 	}
 	if m.in.HasNotifyURL || m.in.HasHeartbeat {
 		b.Notify = &schema.Notify{}
@@ -57,7 +57,7 @@ func hourlyRetention(s *schema.Schedule) int {
 
 // configureSchedule adds the requested schedule to a backup block, with a matching max_age and, for incremental
 // backups, a drill budget.
-func (m *maker) schedule(b *schema.Backup) {
+func (m *maker) configureSchedule(b *schema.Backup) {
 	s := *m.in.Schedule
 	names := slices.Sorted(maps.Keys(m.out.IDs))
 	for _, name := range names {
@@ -66,13 +66,14 @@ func (m *maker) schedule(b *schema.Backup) {
 		}
 	}
 	if !slices.Contains(names, s.On) {
-		m.fail("", "The node of the schedule is not in the swarm", fmt.Sprintf("There is no node %q. Nothing was written.", s.On),
+		m.fail("", "The node of the schedule is not in the swarm",
+			fmt.Sprintf("There is no node %q. Nothing was written.", s.On),
 			words.DidYouMean(s.On, names, "use one of these in -schedule-on: "+words.List(names)))
 		return
 	}
 	s.Authorize = true
 	b.Schedule = &s
-	b.MaxAge = s.Period() + min(s.Period(), runTime)
+	b.MaxAge = s.Period() + min(s.Period(), backupRunAllowance)
 	reached := "the other nodes"
 	if strings.HasPrefix(m.in.Repository, "sftp:") {
 		reached += " and the SFTP server"

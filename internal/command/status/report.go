@@ -19,15 +19,15 @@ const sizeTimeout = time.Second
 
 // BuildReport observes the cluster, and returns its status report without the sizes of the repositories. It also
 // returns known updated with the new observation, even if there is an error.
-func (s *Monitor) Judge(
+func (s *Monitor) BuildReport(
 	ctx context.Context, known observation.Knowledge, t status.Thresholds,
 ) (*status.Report, observation.Knowledge, error) {
-	return s.judge(ctx, known, t, &repositorySizes{measuredAt: s.Now()})
+	return s.buildReportWithSizes(ctx, known, t, &repositorySizes{measuredAt: s.Now()})
 }
 
 // buildReportWithSizes is like BuildReport, but includes the sizes of the repositories, which it measures again when
 // they are due.
-func (s *Monitor) judge(
+func (s *Monitor) buildReportWithSizes(
 	ctx context.Context, known observation.Knowledge, t status.Thresholds, sizes *repositorySizes,
 ) (*status.Report, observation.Knowledge, error) {
 	runs, err := s.InterruptedRuns()

@@ -11,11 +11,11 @@ func TestMovesNoFixedPort(t *testing.T) {
 	now := &state.State{Swarm: &state.Swarm{Applications: services}}
 	for name, want := range map[string]bool{"db": true, "web": false, "unknown": false} {
 		m := &state.Move{Services: []state.MovedService{{Name: name}}}
-		if movesNoFixedPort(m, now) {
+		if movesOnlyServicesWithoutPorts(m, now) {
 			t.Errorf("%s: a replaced node gets no DNS advice", name)
 		}
 		m.Applications = []string{name}
-		if got := movesNoFixedPort(m, now); got != want {
+		if got := movesOnlyServicesWithoutPorts(m, now); got != want {
 			t.Errorf("%s: got %t, want %t", name, got, want)
 		}
 	}

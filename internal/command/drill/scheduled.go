@@ -25,19 +25,19 @@ import (
 
 // DrillMarkerPath returns the path of a file that exists while a scheduled run of the backup block is drilling. If a
 // killed run leaves the file behind, that run had already made and reported its backup.
-func (s *Driller) DrillingFile(block string) string {
+func (s *Driller) DrillMarkerPath(block string) string {
 	return filepath.Join(s.JournalRoot(), "drilling:"+block)
 }
 
 // DrillDueApplications drills the due applications from backup b, one after the other, until the block's budget is
 // spent or the time end is reached. It adds the results to the inventory in outcome.
-func (s *Driller) DrillInTurn(
+func (s *Driller) DrillDueApplications(
 	ctx context.Context, outcome assessment.Outcome, block *schema.Backup, b state.Backup, end time.Time,
 ) (hasDrilled bool, _ error) {
 	sizes := map[string]int64{}
 	fingerprints := map[string]string{}
 	// Computing fingerprints requires downloads, so only the day's first run opens its backup just for them.
-	isFirst := isFirstOfDay(outcome.Inventoried, b)
+	isFirst := isFirstBackupOfDay(outcome.Inventoried, b)
 	hasChanged := func(last state.Proof) bool {
 		mayCompare := isFirst || len(fingerprints) > 0
 		return mayCompare && (last.Fingerprint == "" || last.Fingerprint != fingerprints[last.Application])
@@ -54,15 +54,15 @@ func (s *Driller) DrillInTurn(
 		return false, nil
 	}
 	defer process.SetOOMScore(os.Getpid(), process.OOMRun)()
-	if err := atomicfile.Write(s.DrillingFile(block.Name), nil); err != nil {
+	if err := atomicfile.Write(s.DrillMarkerPath(block.Name), nil); err != nil {
 		return false, err
 	}
-	defer func() { _ = os.Remove(s.DrillingFile(block.Name)) }()
+	defer func() { _ = os.Remove(s.DrillMarkerPath(block.Name)) }()
 	// The extra time is for recording the last result.
 	ctx, cancel := context.WithTimeout(ctx, end.Sub(s.Now())+10*time.Second)
 	defer cancel()
 	driller := s.withRunKey()
-	repo, err := driller.openHolder(ctx, block, b.ID)
+	repo, err := driller.openRepositoryWithBackup(ctx, block, b.ID)
 	if err != nil {
 		return false, err
 	}
@@ -71,29 +71,30 @@ func (s *Driller) DrillInTurn(
 	if seen.Proofs, err = repo.Proofs(ctx); err != nil {
 		return false, err
 	}
-	closed := whyClosed(ctx, repo, b)
+	undecryptableReason := explainUndecryptable(ctx, repo, b)
 	// If the backup can't be read, each drill reports the error.
-	if contents, err := driller.drillContents(ctx, repo.Name(), b); err == nil {
+	if contents, err := driller.readBackupContents(ctx, repo.Name(), b); err == nil {
 		for _, name := range contents.Applications() {
 			subject, page := contents.Subject(name), block.Expectation(name)
 			sizes[name] = subject.Bytes
 			fingerprints[name] = subject.Fingerprint(page.Path, page.Text)
 		}
 	}
-	var good []string
+	var passed []string
 	for turn, found := next(); found; turn, found = next() {
-		p := state.Proof{Application: turn.Application, Backup: b.ID, At: s.Now(), Result: state.NotJudged, Reason: closed}
+		p := state.Proof{Application: turn.Application, Backup: b.ID, At: s.Now(), Result: state.NotJudged,
+			Reason: undecryptableReason}
 		if p.Reason == "" {
-			if p, err = driller.drillTurn(ctx, repo, b, turn, p, end); err != nil {
+			if p, err = driller.runScheduledDrill(ctx, repo, b, turn, p, end); err != nil {
 				return true, err
 			}
 		}
 		seen.Proofs = append(seen.Proofs, p)
 		switch {
 		case p.Checked != "":
-			good = append(good, p.Application+" is proved ("+p.Checked+")")
+			passed = append(passed, p.Application+" is proved ("+p.Checked+")")
 		case p.Result == state.Proved:
-			good = append(good, p.Application+" starts")
+			passed = append(passed, p.Application+" starts")
 		default:
 			s.Printf("Drill of %s: %s: %s\n", p.Application, strings.ReplaceAll(p.Result, "_", " "), p.Reason)
 		}
@@ -101,15 +102,15 @@ func (s *Driller) DrillInTurn(
 			return true, err
 		}
 	}
-	if len(good) > 0 {
-		s.Printf("Drills: %s.\n", strings.Join(good, ", "))
+	if len(passed) > 0 {
+		s.Printf("Drills: %s.\n", strings.Join(passed, ", "))
 	}
 	return true, nil
 }
 
 // isFirstBackupOfDay reports whether b is the only backup that its block has made from the same schedule host on that
 // local day.
-func isFirstOfDay(st *state.State, b state.Backup) bool {
+func isFirstBackupOfDay(st *state.State, b state.Backup) bool {
 	day := func(b state.Backup) string { return b.Backup + b.ScheduledOn + b.TakenAt.Local().Format(time.DateOnly) }
 	return !slices.ContainsFunc(st.Repositories, func(r state.Repository) bool {
 		return slices.ContainsFunc(r.Backups, func(o state.Backup) bool { return o.ID != b.ID && day(o) == day(b) })
@@ -118,28 +119,31 @@ func isFirstOfDay(st *state.State, b state.Backup) bool {
 
 // runScheduledDrill runs one drill within its time limit. It first stores a placeholder result that uses up the day's
 // time budget, so that a drill which kills its run is not repeated at once.
-func (s *Driller) drillTurn(ctx context.Context, repo *repository.Repository, b state.Backup, turn verdict.Turn, begun state.Proof, end time.Time) (state.Proof, error) {
+func (s *Driller) runScheduledDrill(
+	ctx context.Context, repo *repository.Repository, b state.Backup, turn verdict.Turn,
+	placeholder state.Proof, end time.Time,
+) (state.Proof, error) {
 	block := s.Config().Backup(b.Backup)
-	begun.Reason = "its drill is still running, or was interrupted"
-	begun.Spent = block.DrillBudget.Time
-	begun.Bytes = min(turn.Bytes, turn.MostBytes)
-	if err := repo.RecordProof(ctx, begun); err != nil {
-		return begun, err
+	placeholder.Reason = "its drill is still running, or was interrupted"
+	placeholder.Spent = block.DrillBudget.Time
+	placeholder.Bytes = min(turn.Bytes, turn.MostBytes)
+	if err := repo.RecordProof(ctx, placeholder); err != nil {
+		return placeholder, err
 	}
 	limited, cancel := context.WithTimeout(ctx, end.Sub(s.Now()))
 	defer cancel()
 	page := block.Expectation(turn.Application)
 	budget := time.AfterFunc(turn.Limit, cancel)
 	defer budget.Stop()
-	p, err := s.drillApplication(limited, applicationDrill{
+	p, err := s.drillApplication(limited, drillRequest{
 		Backup: b, Repository: repo.Name(), Application: turn.Application, Path: page.Path, Text: page.Text,
-		budget: budget, mostBytes: turn.MostBytes, proved: turn.Proved,
+		budgetTimer: budget, maxBytes: turn.MostBytes, provedFingerprint: turn.Proved,
 	})
 	if err != nil && p.Result != state.Proved {
-		p = begun
+		p = placeholder
 		p.Reason, p.Postponed = turn.Timeout, turn.Postpones
 	}
-	p.At, p.Spent = begun.At, s.Now().Sub(begun.At)
+	p.At, p.Spent = placeholder.At, s.Now().Sub(placeholder.At)
 	return p, ctx.Err()
 }
 
@@ -157,7 +161,9 @@ func (s *Driller) withRunKey() *Driller {
 }
 
 // openRepositoryWithBackup opens the first of a backup block's repositories that contains the backup id.
-func (s *Driller) openHolder(ctx context.Context, block *schema.Backup, id string) (repo *repository.Repository, err error) {
+func (s *Driller) openRepositoryWithBackup(
+	ctx context.Context, block *schema.Backup, id string,
+) (repo *repository.Repository, err error) {
 	for _, name := range block.Places() {
 		options := s.RepositoryOptions(s.Config(), *s.Config().Repository(name), s.JournalRoot())
 		if repo, err = repository.Open(ctx, options); err != nil {
@@ -173,7 +179,7 @@ func (s *Driller) openHolder(ctx context.Context, block *schema.Backup, id strin
 
 // explainUndecryptable returns the reason why the run's key can't decrypt all objects of a backup, or "" if it can. It
 // ignores other errors, which the drill will report.
-func whyClosed(ctx context.Context, repo *repository.Repository, b state.Backup) string {
+func explainUndecryptable(ctx context.Context, repo *repository.Repository, b state.Backup) string {
 	for _, o := range b.Stored {
 		switch in, err := repo.OpenOwn(ctx, b.ID, o.Name); {
 		case err == nil:

@@ -16,7 +16,7 @@ import (
 // ReportConfigError notifies of a run of the backup block name whose configuration can't be loaded. It uses the URLs
 // that can still be read from the files. The message names the error and its position, but quotes no line, which could
 // contain a secret.
-func (s *Notifier) ReportUnloaded(name, on string, isScheduled bool, given schema.Options, cause error) {
+func (s *Notifier) ReportConfigError(name, on string, isScheduled bool, given schema.Options, cause error) {
 	cluster, block := schema.SalvageNotify(".", given, name)
 	ds := terminal.Explain(cause)
 	first := slices.IndexFunc(ds, func(d diag.Diagnostic) bool { return d.Severity == diag.Error })
@@ -34,5 +34,5 @@ func (s *Notifier) ReportUnloaded(name, on string, isScheduled bool, given schem
 		remedy = "Install the schedule again: requeen apply"
 	}
 	reason := fmt.Sprintf("its configuration can't be used. On %s: %s", cmp.Or(on, machine), mistake)
-	s.send([]notice{{block, verdict.Unloaded(cluster, name, reason, remedy, s.Now()), false}})
+	s.sendNotifications([]runNotification{{block, verdict.Unloaded(cluster, name, reason, remedy, s.Now()), false}})
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // deliveryTestResult is the result of notify test for one URL. A schedule's host returns a JSON list of these results.
-type trialResult struct {
+type deliveryTestResult struct {
 	Name    string           `json:"name"`
 	NoValue bool             `json:"no_value,omitempty"`
 	Problem *diag.Diagnostic `json:"problem,omitempty"`
@@ -26,15 +26,15 @@ type trialResult struct {
 // SendTestMessages sends a test message to the URLs of the backup block name, or of all blocks if name is "". It sends
 // from this machine and from each schedule's host. isOnHost is set when it runs on such a host, whose node name is on,
 // and then it prints the results as JSON.
-func (s *Notifier) Test(ctx context.Context, name, on string, isOnHost bool) error {
+func (s *Notifier) SendTestMessages(ctx context.Context, name, on string, isOnHost bool) error {
 	blocks := lists.Filter(s.Config().Backups, func(b schema.Backup) bool {
 		return b.Notify != nil && (name == "" || b.Name == name)
 	})
 	if len(blocks) == 0 {
-		return noNotifyBlock(s.Config(), name)
+		return noNotifyBlockError(s.Config(), name)
 	}
 	if isOnHost {
-		return json.NewEncoder(s.Out).Encode(s.trial(blocks[0], "the schedule on "+on))
+		return json.NewEncoder(s.Out).Encode(s.testDeliveries(blocks[0], "the schedule on "+on))
 	}
 	var problems diag.Diagnostics
 	for _, b := range blocks {
@@ -46,8 +46,9 @@ func (s *Notifier) Test(ctx context.Context, name, on string, isOnHost bool) err
 	return nil
 }
 
-func noNotifyBlock(cfg *schema.Config, name string) error {
-	d := diag.Diagnostic{Severity: diag.Error, Summary: "No backup has a notify block", Detail: "requeen contacted nothing.",
+func noNotifyBlockError(cfg *schema.Config, name string) error {
+	d := diag.Diagnostic{Severity: diag.Error, Summary: "No backup has a notify block",
+		Detail: "requeen contacted nothing.",
 		Remedy: `add this to a backup block: notify { urls = [env("ALERT_URL")] }`}
 	if name != "" && cfg.Backup(name) == nil {
 		names := lists.Map(cfg.Backups, func(b schema.Backup) string { return b.Name })
@@ -64,22 +65,22 @@ func noNotifyBlock(cfg *schema.Config, name string) error {
 func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnostics {
 	fmt.Fprintf(s.Out, "Backup %q:\n", b.Name)
 	machine, _ := os.Hostname()
-	here := s.trial(b, machine)
+	local := s.testDeliveries(b, machine)
 	if b.Schedule == nil {
-		return s.showTrial("here", here)
+		return s.printTestResults("here", local)
 	}
-	there, err := s.trialOnHost(ctx, b)
+	remote, err := s.testFromScheduleHost(ctx, b)
 	if errors.Is(err, host.ErrNoSchedule) {
 		defer fmt.Fprintf(s.Out, "  from %s: not tested, because the schedule is not installed yet. "+
 			"To install it: requeen apply\n", b.Schedule.On)
-		return s.showTrial("here", here)
+		return s.printTestResults("here", local)
 	}
-	for i := range here {
-		if here[i].NoValue { // not a problem, because the schedule has its own values
-			here[i].Problem = nil
+	for i := range local {
+		if local[i].NoValue { // not a problem, because the schedule has its own values
+			local[i].Problem = nil
 		}
 	}
-	problems := append(s.showTrial("here", here), s.showTrial(b.Schedule.On, there)...)
+	problems := append(s.printTestResults("here", local), s.printTestResults(b.Schedule.On, remote)...)
 	if err != nil {
 		fmt.Fprintf(s.Out, "  from %s: could not be tested\n", b.Schedule.On)
 	}
@@ -88,8 +89,8 @@ func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnost
 
 // testDeliveries sends a test message that names from as its sender, and returns a result for each URL. It also
 // requests the heartbeat, because a monitor that has never been requested raises no alarm.
-func (s *Notifier) trial(b schema.Backup, from string) (results []trialResult) {
-	all := messages(b.Name, b.Notify, Message{
+func (s *Notifier) testDeliveries(b schema.Backup, from string) (results []deliveryTestResult) {
+	all := messageDeliveries(b.Name, b.Notify, Message{
 		Title: fmt.Sprintf("%s: test of backup %q", s.Config().Cluster.Name, b.Name),
 		Lines: []string{
 			"This is a test from " + from + ". Nothing is wrong.",
@@ -97,11 +98,12 @@ func (s *Notifier) trial(b schema.Backup, from string) (results []trialResult) {
 		},
 	})
 	if url := b.Notify.Heartbeat; url.Set() {
-		all = append(all, delivery{backup: b.Name, name: heartbeatName, send: ifKnown(url, Heartbeat(url.Reveal()))})
+		all = append(all, delivery{backupBlock: b.Name, name: heartbeatName,
+			send: requireURLValue(url, HeartbeatDelivery(url.Reveal()))})
 	}
-	deliver(all)
+	runDeliveries(all)
 	for _, d := range all {
-		r := trialResult{Name: d.name, NoValue: errors.Is(d.err, errNoValue)}
+		r := deliveryTestResult{Name: d.name, NoValue: errors.Is(d.err, errNoValue)}
 		if d.err != nil {
 			r.Problem = new(d.diagnostic(diag.Error))
 		}
@@ -112,7 +114,7 @@ func (s *Notifier) trial(b schema.Backup, from string) (results []trialResult) {
 
 // testFromScheduleHost runs the test on the host of a block's schedule, with the schedule's systemd sandbox and
 // variables.
-func (s *Notifier) trialOnHost(ctx context.Context, b schema.Backup) (results []trialResult, err error) {
+func (s *Notifier) testFromScheduleHost(ctx context.Context, b schema.Backup) (results []deliveryTestResult, err error) {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
 	h, found := s.Host(b.Schedule.On)
@@ -120,7 +122,8 @@ func (s *Notifier) trialOnHost(ctx context.Context, b schema.Backup) (results []
 		return nil, fmt.Errorf("%s has no connection", b.Schedule.On)
 	}
 	answer, err := h.RunAsSchedule(ctx, host.ScheduleCommand{
-		Cluster: s.Config().Cluster.Name, Backup: b.Name, Args: []string{"notify", "test", b.Name}, Timeout: 4 * Deadline,
+		Cluster: s.Config().Cluster.Name, Backup: b.Name, Args: []string{"notify", "test", b.Name},
+		Timeout: 4 * DeliveryTimeout,
 	})
 	switch {
 	case err != nil:
@@ -134,10 +137,10 @@ func (s *Notifier) trialOnHost(ctx context.Context, b schema.Backup) (results []
 	return results, nil
 }
 
-// showTrial prints a line for each result, and returns the problems.
-func (s *Notifier) showTrial(from string, results []trialResult) (problems diag.Diagnostics) {
+// printTestResults prints a line for each result, and returns the problems.
+func (s *Notifier) printTestResults(from string, results []deliveryTestResult) (problems diag.Diagnostics) {
 	for _, r := range results {
-		fmt.Fprintf(s.Out, "  from %s: %s: %s\n", from, terminal.ShownText(r.Name), r.verdict())
+		fmt.Fprintf(s.Out, "  from %s: %s: %s\n", from, terminal.ShownText(r.Name), r.describe())
 		if r.Problem == nil {
 			continue
 		}
@@ -150,7 +153,7 @@ func (s *Notifier) showTrial(from string, results []trialResult) (problems diag.
 	return problems
 }
 
-func (r trialResult) verdict() string {
+func (r deliveryTestResult) describe() string {
 	switch {
 	case r.NoValue:
 		return "has no value"

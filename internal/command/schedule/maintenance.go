@@ -11,7 +11,7 @@ import (
 // limitMaintenanceToDaily makes the runs of a schedule that runs several times a day share one directory per day, so
 // that the repository's read-back and pruning happen only once a day. It uses UTC days, as the read-back does. Each day
 // starts without cached copies. The caller must call finish after the backup.
-func (s *Runner) limitUpkeep(opts BackupRunOptions, began time.Time) (finish func(hasMadeBackup bool)) {
+func (s *Runner) limitMaintenanceToDaily(opts BackupRunOptions, began time.Time) (finish func(hasMadeBackup bool)) {
 	schedule := s.Config().Backup(opts.Name).Schedule
 	if opts.Last == "" || schedule == nil || schedule.Period() >= 24*time.Hour {
 		return func(bool) {}

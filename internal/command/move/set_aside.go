@@ -18,28 +18,29 @@ import (
 
 // setOldCopiesAside renames the copies of the data on the old nodes that the approved plan lists. A failure is only a
 // warning, because it loses nothing, whereas a cut-over that stays open blocks all backups.
-func (c *cutOver) setOldCopiesAside(ctx context.Context, m *state.Move, moved *cluster.Cluster) error {
-	if len(c.reviewed.Move.SetAside) == 0 {
+func (c *cutOverRun) setOldCopiesAside(ctx context.Context, m *state.Move, moved *cluster.Cluster) error {
+	if len(c.approvedPlan.Move.SetAside) == 0 {
 		return nil
 	}
-	c.begin(plan.SetAside)
-	restores := effects.New(c.during.Effects()).Restores
+	c.beginStep(plan.SetAside)
+	restores := effects.New(c.viewDuring.Effects()).Restores
 	token := max(locking.HighestToken(moved.Observed), 1)
-	for _, planned := range c.reviewed.Move.SetAside {
+	for _, planned := range c.approvedPlan.Move.SetAside {
 		old := state.MovedCopy(planned)
 		if why := moved.Moves.ReasonToKeepOldCopy(m, old); why != "" {
-			c.note(fmt.Sprintf("%s is left in place, because %s", old, why))
+			c.printNote(fmt.Sprintf("%s is left in place, because %s", old, why))
 			continue
 		}
-		at := ports.Shape{Cluster: moved.Declared.Cluster.Name, Node: old.Node, Token: token, Host: moved.Membership.Node(old.Node).Host}
-		paths, err := restores.SetAside(ctx, at, layout.NewID(c.during.Now().UTC(), rand.Reader), old.Source)
+		at := ports.Shape{Cluster: moved.Declared.Cluster.Name, Node: old.Node, Token: token,
+			Host: moved.Membership.Node(old.Node).Host}
+		paths, err := restores.SetAside(ctx, at, layout.NewID(c.viewDuring.Now().UTC(), rand.Reader), old.Source)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil:
-			c.during.Warn(fmt.Sprintf("The old copy of %s could not be set aside", old), err)
+			c.viewDuring.Warn(fmt.Sprintf("The old copy of %s could not be set aside", old), err)
 		case len(paths) > 0:
-			c.note(fmt.Sprintf("%s is set aside (%s): %s", old, diag.OldCopySetAside, words.List(paths)))
+			c.printNote(fmt.Sprintf("%s is set aside (%s): %s", old, diag.OldCopySetAside, words.List(paths)))
 		}
 	}
 	return nil

@@ -20,18 +20,18 @@ func (s *mover) copyAhead(ctx context.Context, p *plan.Plan) error {
 	}
 	interrupted, stop := s.runner.Interrupts.Watch(p)
 	defer stop()
-	g := s.stages(interrupted)
-	if _, err := g.before.observeWith(ctx, observe.Options{Storage: true}); err != nil {
+	g := s.newStageRunner(interrupted)
+	if _, err := g.viewBefore.observeWith(ctx, observe.Options{Storage: true}); err != nil {
 		return err
 	}
-	m := cluster.Join(g.before.Config(), g.before.latest()).Moves.DeclaredMove()
-	if m == nil || g.before.moveRecord().IsOpen() {
+	m := cluster.Join(g.viewBefore.Config(), g.viewBefore.lastObservation()).Moves.DeclaredMove()
+	if m == nil || g.viewBefore.moveRecord().IsOpen() {
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveUnfit,
 			Summary: "Nothing was copied ahead of the cut-over",
 			Detail:  "The swarm has changed since the plan was made.", Remedy: "requeen apply"}
 	}
 	s.Sayf("\nCopying the data to %s ahead of the cut-over.\n", words.Some(m.Targets()))
-	if _, err := g.copyAndCheck(ctx, &m.Move); err != nil {
+	if _, err := g.copyAheadAndPlanRestore(ctx, &m.Move); err != nil {
 		return err
 	}
 	s.Sayf("\nNothing runs on the new nodes yet. To copy later changes, apply again. To move:\n$ %s\n",
@@ -41,10 +41,10 @@ func (s *mover) copyAhead(ctx context.Context, p *plan.Plan) error {
 
 // copyAheadAndPlanRestore copies the newest backup to the new nodes, and returns the plan that would restore it there.
 // It warns about services that would run differently on the new nodes.
-func (g *stages) copyAndCheck(ctx context.Context, m *state.Move) (*plan.Plan, error) {
-	ahead, err := g.plan(ctx, document.StageAhead, m, "")
+func (g *stageRunner) copyAheadAndPlanRestore(ctx context.Context, m *state.Move) (*plan.Plan, error) {
+	ahead, err := g.planStage(ctx, document.StageAhead, m, "")
 	if err == nil {
-		_, err = g.start(ctx, ahead, m.Whole, nil)
+		_, err = g.executeStage(ctx, ahead, m.Whole, nil)
 	}
 	if err != nil {
 		return nil, err
@@ -53,18 +53,18 @@ func (g *stages) copyAndCheck(ctx context.Context, m *state.Move) (*plan.Plan, e
 	if m.Whole {
 		backup = ahead.Steps[len(ahead.Steps)-1].DataRestore.Backup
 	}
-	trial, err := g.plan(ctx, document.StageRestore, m, backup)
+	restorePlan, err := g.planStage(ctx, document.StageRestore, m, backup)
 	if err != nil {
 		return nil, err
 	}
-	for _, h := range trial.Hazards {
+	for _, h := range restorePlan.Hazards {
 		switch h.Code {
 		case diag.ConstraintDropped, diag.LinkMoved, diag.ServiceWontRun, diag.OtherArchitecture:
 			row, _ := diag.Lookup(h.Code)
-			g.before.Screen(g.before.Err).Diagnostics(diag.Diagnostics{{
+			g.viewBefore.Screen(g.viewBefore.Err).Diagnostics(diag.Diagnostics{{
 				Severity: diag.Warning, Code: h.Code, Summary: row.Title, Detail: h.Text, Remedy: h.Remedy,
 			}})
 		}
 	}
-	return trial, nil
+	return restorePlan, nil
 }

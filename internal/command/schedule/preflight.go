@@ -27,13 +27,13 @@ import (
 
 // errDifferentRepository means that a repository, as this host sees it, does not contain the probe file that requeen
 // apply has written.
-var errElsewhere = errors.New("another repository")
+var errDifferentRepository = errors.New("another repository")
 
 // runPreflightCheck tests on a schedule's host whether its runs can reach the nodes and repositories, and prints the
 // result as JSON. It takes no lock and runs no hook. It records only the safety checks of the buckets, and which
 // backups exist.
-func (s *Runner) rehearse(ctx context.Context, opts BackupRunOptions) error {
-	verdict, asked, err := host.ReadRehearsal(opts.Given)
+func (s *Runner) runPreflightCheck(ctx context.Context, opts BackupRunOptions) error {
+	verdict, request, err := host.ReadRehearsal(opts.Given)
 	if err != nil {
 		return err
 	}
@@ -53,40 +53,40 @@ func (s *Runner) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	result := host.RehearsalResult{Unusable: map[string]int{}}
 	var logins diag.Diagnostics
 	var wg sync.WaitGroup
-	wg.Go(func() { logins = s.tryLogins(ctx, b, asked.Nodes) })
-	failures := tryEach(asked.Repositories, func(label string) error {
-		return s.tryRepository(ctx, b, label, asked.Probe)
+	wg.Go(func() { logins = s.checkLogins(ctx, b, request.Nodes) })
+	failures := checkInParallel(request.Repositories, func(label string) error {
+		return s.checkRepository(ctx, b, label, request.Probe)
 	})
 	if errors.Join(failures...) == nil {
-		s.probeDaily(ctx, b.Name)
+		s.probeSafetyDaily(ctx, b.Name)
 	}
 	wg.Wait()
-	result.Elsewhere = isElsewhere(failures)
+	result.Elsewhere = seesOnlyDifferentRepositories(failures)
 	for i, err := range failures {
 		if err != nil {
-			if !errors.Is(err, errElsewhere) {
-				result.Unusable[asked.Repositories[i]] = len(result.Findings)
+			if !errors.Is(err, errDifferentRepository) {
+				result.Unusable[request.Repositories[i]] = len(result.Findings)
 			}
-			result.Findings = append(result.Findings, s.repositoryFinding(b, asked.Repositories[i], opts.Given, err))
+			result.Findings = append(result.Findings, s.repositoryProblem(b, request.Repositories[i], opts.Given, err))
 		}
 	}
-	result.Findings = slices.Concat(result.Findings, logins, tryRestic(ctx, b), s.missingValues(b, opts.Given))
+	result.Findings = slices.Concat(result.Findings, logins, checkRestic(ctx, b), s.checkNotifyValues(b, opts.Given))
 	return json.NewEncoder(s.Out).Encode(result)
 }
 
 // seesOnlyDifferentRepositories reports whether this host sees a different repository than requeen apply does, and no
 // repository is confirmed to be the same. failures has one entry per repository. One confirmed repository is enough to
 // make a backup run useful.
-func isElsewhere(failures []error) bool {
-	return errors.Is(errors.Join(failures...), errElsewhere) && !slices.Contains(failures, nil)
+func seesOnlyDifferentRepositories(failures []error) bool {
+	return errors.Is(errors.Join(failures...), errDifferentRepository) && !slices.Contains(failures, nil)
 }
 
 // checkProbeExists returns errDifferentRepository if a repository does not contain the probe file. It does not record
 // that this host has seen the repository.
-func (s *Runner) findProbe(ctx context.Context, backup, label, probe string) error {
+func (s *Runner) checkProbeExists(ctx context.Context, backup, label, probe string) error {
 	declared := s.Config().Repository(label)
 	if declared == nil {
-		return errElsewhere // apply was interrupted before it replaced the configuration
+		return errDifferentRepository // apply was interrupted before it replaced the configuration
 	}
 	r, err := repository.Open(ctx, s.RepositoryOptions(s.Config(), *declared, ""))
 	if err != nil {
@@ -95,15 +95,15 @@ func (s *Runner) findProbe(ctx context.Context, backup, label, probe string) err
 	defer r.Close()
 	found, err := r.HasProbe(ctx, backup, probe)
 	if err == nil && !found {
-		return errElsewhere
+		return errDifferentRepository
 	}
 	return err
 }
 
 // checkRepository tests whether this host can write to a repository. It writes only after it has found the probe file,
 // so that it never starts a second repository.
-func (s *Runner) tryRepository(ctx context.Context, b *schema.Backup, label, probe string) error {
-	if err := s.findProbe(ctx, b.Name, label, probe); err != nil {
+func (s *Runner) checkRepository(ctx context.Context, b *schema.Backup, label, probe string) error {
+	if err := s.checkProbeExists(ctx, b.Name, label, probe); err != nil {
 		return err
 	}
 	r, err := repository.Open(ctx, s.RepositoryOptions(s.Config(), *s.Config().Repository(label), s.JournalRoot()))
@@ -120,27 +120,28 @@ func (s *Runner) tryRepository(ctx context.Context, b *schema.Backup, label, pro
 
 // preflightProblem returns the diagnostic for a failed preflight check. summary continues the sentence "The schedule of
 // backup NAME on NODE", and remedy consists of complete sentences.
-func finding(b *schema.Backup, summary, detail, remedy string) diag.Diagnostic {
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Summary: fmt.Sprintf("The schedule of backup %q on %s %s", b.Name, b.Schedule.On, summary),
-		Detail: detail, Remedy: remedy + " Then run: requeen apply"}
+func preflightProblem(b *schema.Backup, summary, detail, remedy string) diag.Diagnostic {
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed,
+		Summary: fmt.Sprintf("The schedule of backup %q on %s %s", b.Name, b.Schedule.On, summary),
+		Detail:  detail, Remedy: remedy + " Then run: requeen apply"}
 }
 
 // describeWithoutRemedy returns the summary and detail of an error. It omits the remedy, which assumes that the user is
 // logged in on the schedule's host.
-func cause(err error) string {
+func describeWithoutRemedy(err error) string {
 	d := diag.From(err)[0]
 	return strings.TrimSpace(words.Sentence(words.Capital(d.Summary)) + " " + words.Capital(d.Detail))
 }
 
-func (s *Runner) repositoryFinding(b *schema.Backup, label, given string, err error) diag.Diagnostic {
+func (s *Runner) repositoryProblem(b *schema.Backup, label, givenDir string, err error) diag.Diagnostic {
 	on, address := b.Schedule.On, ""
 	if r := s.Config().Repository(label); r != nil {
 		address = r.URL
 	}
 	scheme, path, _ := strings.Cut(address, "://")
 	summary := fmt.Sprintf("can't use repository %q", label)
-	detail := words.Sentence(cause(err))
-	if errors.Is(err, errElsewhere) {
+	detail := words.Sentence(describeWithoutRemedy(err))
+	if errors.Is(err, errDifferentRepository) {
 		summary = fmt.Sprintf("does not see the same repository %q as this machine", label)
 		detail = fmt.Sprintf("requeen apply wrote a file into the repository, but %s can't find that file. "+
 			"Scheduled backups would be stored somewhere else.", on)
@@ -150,14 +151,17 @@ func (s *Runner) repositoryFinding(b *schema.Backup, label, given string, err er
 	}
 	switch scheme {
 	case "file":
-		return finding(b, summary, detail, fmt.Sprintf("Mount the same share at %s on %s, writable for root. Or use a repository that both machines reach: sftp:// or a bucket.", path, on))
+		return preflightProblem(b, summary, detail,
+			fmt.Sprintf("Mount the same share at %s on %s, writable for root. "+
+				"Or use a repository that both machines reach: sftp:// or a bucket.", path, on))
 	case "sftp":
-		if errors.Is(err, errElsewhere) {
-			return finding(b, summary, detail, fmt.Sprintf("Make the URL lead to the same server, user and directory for root on %s.", on))
+		if errors.Is(err, errDifferentRepository) {
+			return preflightProblem(b, summary, detail,
+				fmt.Sprintf("Make the URL lead to the same server, user and directory for root on %s.", on))
 		}
-		return finding(b, summary, detail, sftpRemedy(b.Schedule, address, given))
+		return preflightProblem(b, summary, detail, sftpRemedy(b.Schedule, address, givenDir))
 	}
-	return finding(b, summary, detail,
+	return preflightProblem(b, summary, detail,
 		fmt.Sprintf("List the variables that hold the bucket's credentials and endpoint in the schedule block, such as "+
 			"environment = [\"AWS_ACCESS_KEY_ID\", \"AWS_SECRET_ACCESS_KEY\"]. "+
 			"Or give root on %s credentials that can read and write the bucket.", on))
@@ -165,7 +169,7 @@ func (s *Runner) repositoryFinding(b *schema.Backup, label, given string, err er
 
 // sftpRemedy returns a remedy with a single command that records the SFTP server's host key and installs the schedule's
 // public key on that server.
-func sftpRemedy(s *schema.Schedule, address, given string) string {
+func sftpRemedy(s *schema.Schedule, address, givenDir string) string {
 	server := "USER@SERVER"
 	if u, err := url.Parse(address); err == nil {
 		server = strings.TrimPrefix(u.User.Username()+"@"+u.Hostname(), "@")
@@ -175,7 +179,7 @@ func sftpRemedy(s *schema.Schedule, address, given string) string {
 	}
 	before, key := " If root has no key, make one first: ssh-keygen -t ed25519 -N ''.", ""
 	if s.Authorize {
-		before, key = "", "-i "+filepath.Join(filepath.Dir(given), "ssh", "key.pub")+" "
+		before, key = "", "-i "+filepath.Join(filepath.Dir(givenDir), "ssh", "key.pub")+" "
 	}
 	return fmt.Sprintf("Root on %s needs its own login to that server.%s If the URL names an alias, "+
 		"define it in /root/.ssh/config on that host. "+
@@ -185,13 +189,13 @@ func sftpRemedy(s *schema.Schedule, address, given string) string {
 
 // checkLogins tests whether this host can run a command as root on each node. Nodes with the same remedy share one
 // diagnostic.
-func (s *Runner) tryLogins(ctx context.Context, b *schema.Backup, nodes []string) (findings diag.Diagnostics) {
+func (s *Runner) checkLogins(ctx context.Context, b *schema.Backup, nodes []string) (findings diag.Diagnostics) {
 	type failure struct {
 		node string
 		err  error
 	}
 	var failed []failure
-	for i, err := range tryEach(nodes, func(node string) error { return s.tryLogin(ctx, node) }) {
+	for i, err := range checkInParallel(nodes, func(node string) error { return s.checkLogin(ctx, node) }) {
 		if err != nil {
 			failed = append(failed, failure{nodes[i], err})
 		}
@@ -199,9 +203,10 @@ func (s *Runner) tryLogins(ctx context.Context, b *schema.Backup, nodes []string
 	for _, group := range words.Alike(failed, func(f failure) string { return loginRemedy(b, f.err) }) {
 		names := lists.Map(group, func(f failure) string { return f.node })
 		causes := words.Once(lists.Map(group, func(f failure) words.OfNode {
-			return words.OfNode{Node: f.node, Text: f.node + ": " + words.Sentence(cause(f.err))}
+			return words.OfNode{Node: f.node, Text: f.node + ": " + words.Sentence(describeWithoutRemedy(f.err))}
 		}))
-		findings = append(findings, finding(b, "can't log in to "+words.Some(names), strings.Join(causes, " "), loginRemedy(b, group[0].err)))
+		findings = append(findings, preflightProblem(b, "can't log in to "+words.Some(names),
+			strings.Join(causes, " "), loginRemedy(b, group[0].err)))
 	}
 	return findings
 }
@@ -209,7 +214,7 @@ func (s *Runner) tryLogins(ctx context.Context, b *schema.Backup, nodes []string
 // errLocalNode means that a node has a local connection, so only the machine that runs requeen apply can reach it.
 var errLocalNode = errors.New("its connection is local, so only the machine that runs requeen apply can reach it")
 
-func (s *Runner) tryLogin(ctx context.Context, node string) error {
+func (s *Runner) checkLogin(ctx context.Context, node string) error {
 	h, ok := s.Host(node)
 	if !ok {
 		return errLocalNode
@@ -225,15 +230,17 @@ func loginRemedy(b *schema.Backup, err error) string {
 	case errors.Is(err, ssh.ErrSudo):
 		return "Let the SSH user run sudo on that node without a password."
 	case b.Schedule.Authorize:
-		return fmt.Sprintf("Check that %s reaches the node's ssh port from its declared address, and that sshd there allows this login. "+
+		return fmt.Sprintf("Check that %s reaches the node's ssh port from its declared address, "+
+			"and that sshd there allows this login. "+
 			"If that is not possible, remove authorize and give root on %[1]s its own ssh key.", on)
 	}
-	return fmt.Sprintf("Add authorize = true to the schedule block. Or give root on %s its own ssh key without a passphrase, allow it on the node, and connect once by hand.", on)
+	return fmt.Sprintf("Add authorize = true to the schedule block. "+
+		"Or give root on %s its own ssh key without a passphrase, allow it on the node, and connect once by hand.", on)
 }
 
 // checkRestic returns a diagnostic if the backup is incremental and the restic program that the schedule's systemd
 // service names does not run.
-func tryRestic(ctx context.Context, b *schema.Backup) diag.Diagnostics {
+func checkRestic(ctx context.Context, b *schema.Backup) diag.Diagnostics {
 	if !b.Incremental {
 		return nil
 	}
@@ -244,12 +251,12 @@ func tryRestic(ctx context.Context, b *schema.Backup) diag.Diagnostics {
 	}
 	detail := strings.TrimSpace(fmt.Sprintf("%s: %v %s", program, err, words.LastLine(string(out))))
 	remedy := state.InstallRestic(b.Schedule.On)
-	return diag.Diagnostics{finding(b, "can't run restic", words.Sentence(detail), words.Sentence(remedy))}
+	return diag.Diagnostics{preflightProblem(b, "can't run restic", words.Sentence(detail), words.Sentence(remedy))}
 }
 
 // checkNotifyValues returns a diagnostic if a URL of the block's notify settings has no value on this host. Other
 // values need no check, because the configuration does not load without them.
-func (s *Runner) missingValues(b *schema.Backup, given string) diag.Diagnostics {
+func (s *Runner) checkNotifyValues(b *schema.Backup, givenDir string) diag.Diagnostics {
 	isMissing := func(v schema.Secret) bool { return v.Set() && !v.Known() }
 	if b.Notify == nil {
 		return nil
@@ -258,10 +265,10 @@ func (s *Runner) missingValues(b *schema.Backup, given string) diag.Diagnostics 
 		return nil
 	}
 	unset := lists.Filter(s.Config().Outside.Environment, func(name string) bool {
-		_, err := os.Stat(filepath.Join(given, "values", name))
+		_, err := os.Stat(filepath.Join(givenDir, "values", name))
 		return err != nil
 	})
-	return diag.Diagnostics{finding(b, "is missing a URL of its notify block",
+	return diag.Diagnostics{preflightProblem(b, "is missing a URL of its notify block",
 		"Nobody would be notified of a failed backup. These variables have no value on that host: "+words.List(unset)+".",
 		"Set the URL's variable where you run requeen, which copies it to the host.")}
 }
@@ -269,30 +276,31 @@ func (s *Runner) missingValues(b *schema.Backup, given string) diag.Diagnostics 
 // checkSameRepository returns an error if a scheduled run would store its backup in a different repository than the one
 // that requeen apply uses. If the preflight check has no result yet, the run looks for the probe files itself. If they
 // are missing, the error is retryable, because the check may have just finished and removed them.
-func (s *Runner) checkPlace(ctx context.Context, opts BackupRunOptions) error {
+func (s *Runner) checkSameRepository(ctx context.Context, opts BackupRunOptions) error {
 	if opts.Given == "" {
 		return nil
 	}
-	verdict, asked, err := host.ReadRehearsal(opts.Given)
-	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Node: opts.On, Summary: "The schedule's host does not see the same repository",
-		Detail: "The backup would not go to the repository that requeen apply uses. Nothing was stored.",
-		Remedy: "to see what to fix, run this in the configuration's directory: requeen apply"}
+	verdict, request, err := host.ReadRehearsal(opts.Given)
+	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Node: opts.On,
+		Summary: "The schedule's host does not see the same repository",
+		Detail:  "The backup would not go to the repository that requeen apply uses. Nothing was stored.",
+		Remedy:  "to see what to fix, run this in the configuration's directory: requeen apply"}
 	if verdict == state.RehearsalElsewhere {
 		return refusal
 	}
-	failures := tryEach(asked.Repositories, func(label string) error {
-		return s.findProbe(ctx, opts.Name, label, asked.Probe)
+	failures := checkInParallel(request.Repositories, func(label string) error {
+		return s.checkProbeExists(ctx, opts.Name, label, request.Probe)
 	})
-	if isElsewhere(failures) {
+	if seesOnlyDifferentRepositories(failures) {
 		return &locking.RetryableError{Cause: refusal}
 	}
 	return err
 }
 
 // maxParallelChecks limits how many nodes or repositories are checked at the same time.
-const maxParallelTries = 32
+const maxParallelChecks = 32
 
 // checkInParallel calls try for all names in parallel, and returns the errors in the order of the names.
-func tryEach(names []string, try func(name string) error) []error {
-	return parallel.Map(names, maxParallelTries, try)
+func checkInParallel(names []string, try func(name string) error) []error {
+	return parallel.Map(names, maxParallelChecks, try)
 }

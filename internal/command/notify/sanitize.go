@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-var errSlow = errors.New("the service did not answer in time")
+var errTimeout = errors.New("the service did not answer in time")
 
 // knownDeliveryErrors maps patterns in a library's error text to errors that contain no secrets. The first match wins.
-var causes = []struct {
+var knownDeliveryErrors = []struct {
 	pattern *regexp.Regexp
 	err     error
 }{
@@ -19,7 +19,7 @@ var causes = []struct {
 	},
 	{regexp.MustCompile(`connection refused`), errors.New("the server refused the connection")},
 	{regexp.MustCompile(`no route to host|network is unreachable`), errors.New("there is no route to the server")},
-	{regexp.MustCompile(`deadline exceeded|i/o timeout|timed out|timeout exceeded`), errSlow},
+	{regexp.MustCompile(`deadline exceeded|i/o timeout|timed out|timeout exceeded`), errTimeout},
 	{regexp.MustCompile(`x509:`), errors.New("the server's certificate is not trusted, or is for another name")},
 	{
 		regexp.MustCompile(`http response to https client|look like a tls handshake|unencrypted connection|no starttls`),
@@ -34,21 +34,21 @@ var causes = []struct {
 }
 
 // statusCodePattern matches an HTTP or SMTP error status in the text of an error.
-var status = regexp.MustCompile(`(?:^|[ ("])([45]\d\d)(?:$|[ )"])`)
+var statusCodePattern = regexp.MustCompile(`(?:^|[ ("])([45]\d\d)(?:$|[ )"])`)
 
 // sanitizeError replaces the error of a delivery by a fixed description of its cause. The original text can't be
 // redacted reliably, because it may quote the URL, addresses derived from the URL, and the server's response.
-func cause(err error) error {
+func sanitizeError(err error) error {
 	if err == nil {
 		return nil
 	}
 	text := strings.ToLower(err.Error())
-	for _, c := range causes {
+	for _, c := range knownDeliveryErrors {
 		if c.pattern.MatchString(text) {
 			return c.err
 		}
 	}
-	if found := status.FindStringSubmatch(text); found != nil {
+	if found := statusCodePattern.FindStringSubmatch(text); found != nil {
 		return errors.New("the service refused the request with status " + found[1])
 	}
 	return errors.New("the service did not accept the request")

@@ -18,7 +18,7 @@ func scheduledRunner(t *testing.T, journal string, schedule schema.Schedule) *Ru
 func TestRunsByHandAndNightlyRunsDoAllUpkeep(t *testing.T) {
 	for last, schedule := range map[string]schema.Schedule{"": {Every: time.Hour}, "last": {At: "03:10"}} {
 		s := scheduledRunner(t, t.TempDir(), schedule)
-		s.limitUpkeep(BackupRunOptions{Name: "state", Last: last}, time.Now())(false)
+		s.limitMaintenanceToDaily(BackupRunOptions{Name: "state", Last: last}, time.Now())(false)
 		if upkeep := s.Effects().Repositories["nas"].Upkeep; upkeep != "" {
 			t.Errorf("%+v: %s", schedule, upkeep)
 		}
@@ -29,7 +29,7 @@ func TestUpkeepBeginsAnewEachDay(t *testing.T) {
 	journal := t.TempDir()
 	for run := range 49 {
 		s, began := scheduledRunner(t, journal, schema.Schedule{Every: time.Hour}), time.Date(2026, 3, 1, run, 59, 59, 0, time.UTC).In(time.FixedZone("", 5*3600))
-		finish := s.limitUpkeep(BackupRunOptions{Name: "state", Last: "last"}, began)
+		finish := s.limitMaintenanceToDaily(BackupRunOptions{Name: "state", Last: "last"}, began)
 		if copies, _ := filepath.Glob(filepath.Join(journal, ".upkeep", "state", "*", "copies", "*")); len(copies) != min(run%24, 1) {
 			t.Fatalf("run %d begins with %q", run, copies)
 		}

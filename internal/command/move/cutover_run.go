@@ -1,0 +1,159 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/command/operation/execution"
+	"github.com/requeen/requeen/internal/command/operation/interrupt"
+	"github.com/requeen/requeen/internal/command/operation/locking"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/world/effects/shape"
+	"github.com/requeen/requeen/plan"
+)
+
+// cutOverRun implements CutOverSteps on real clusters, and holds the state of one command's cut-over.
+type cutOverRun struct {
+	*stageRunner
+	recordView    *clusterView // observes the swarm that stores the move's record, which is the old swarm
+	oldSwarm      shape.Side   // acts on the old swarm
+	swarmID       string       // the same before and after the move
+	approvedPlan  *plan.Plan   // the plan that the user approved
+	digest        string       // the digest of the approved plan
+	approvedCodes []string     // the RQ codes that the user approved
+	sink          apply.Sink   // receives the JSON events; nil for text output
+
+	offNodes []string // the new nodes that don't answer, and that the user has confirmed to be switched off
+
+	currentStep        plan.Kind // the step that is running
+	hasStepFailed      bool
+	wasInterrupted     bool
+	stoppedAt          time.Time // when this command stopped the applications; zero if it did not
+	downtime           time.Duration
+	hadStartedNewNodes bool  // the applications had been started on the new nodes before the return
+	returnProblems     error // the errors that did not prevent the return to the old nodes from finishing
+}
+
+var _ CutOverSteps = (*cutOverRun)(nil)
+
+// withMoveLock acquires the move's lock, reads the move's record again, and calls work with that record, which may be
+// nil.
+func (s *mover) withMoveLock(
+	ctx context.Context, p *plan.Plan, work func(context.Context, *cutOverRun, *state.Move) error,
+) error {
+	record := s.openRecordView()
+	st, err := record.observe(ctx)
+	if err != nil {
+		return err
+	}
+	if st.Swarm == nil {
+		return diag.Diagnostic{Severity: diag.Error, Code: diag.NotHealthy, Summary: "The old swarm does not answer",
+			Detail: "Nothing was changed.", Remedy: "requeen status"}
+	}
+	c := &cutOverRun{recordView: record, swarmID: st.Swarm.ID, oldSwarm: s.swarmEffects(record, st.Swarm.ID),
+		approvedPlan: p}
+	lock, err := c.oldSwarm.Lock(ctx, locking.Owner())
+	if err != nil {
+		return moveError("requeen can't get the lock for the move", err, "wait until the other run has ended")
+	}
+	defer func() { _ = lock.Release(context.WithoutCancel(ctx)) }() // an unreleased lock expires by itself
+	ctx, cancel := locking.WhileHeld(ctx, lock)
+	defer cancel()
+	if _, err := record.observe(ctx); err != nil || record.lastObservation().Swarm == nil {
+		return cmp.Or(err, apply.ErrNoManager)
+	}
+	interrupted, stop := interrupt.Catch(&plan.Plan{Move: &plan.Move{}})
+	defer stop()
+	c.stageRunner = s.newStageRunner(interrupted)
+	if s.JSON {
+		c.sink = execution.NewSink(s.Workspace, p)
+	}
+	return work(ctx, c, record.moveRecord())
+}
+
+func (s *mover) runCutOver(ctx context.Context, job execution.Job) error {
+	p, digest := job.Plan, job.Digest
+	if err := job.CheckApproval(); err != nil {
+		return err
+	}
+	return s.withMoveLock(ctx, p, func(ctx context.Context, c *cutOverRun, record *state.Move) error {
+		if c.swarmID != p.SwarmID {
+			return stalePlanError(moveChangedSummary)
+		}
+		open, err := cutOverToResume(p, digest, record, s.Now())
+		if err != nil {
+			return err
+		}
+		c.approvedCodes, c.digest = job.Approval.Codes, digest
+		c.emit(apply.Event{Type: apply.RunStarted, Digest: digest, Text: p.Summary})
+		m, err := CutOver(ctx, c, open)
+		if err != nil {
+			err = c.explainFailure(m, err)
+			c.emit(apply.Event{Type: apply.RunFailed, Digest: digest, Error: err.Error()})
+			return err
+		}
+		return c.finish(ctx, m, digest)
+	})
+}
+
+// Record implements CutOverSteps.
+func (c *cutOverRun) Record(ctx context.Context, m *state.Move) error {
+	return c.oldSwarm.Record(ctx, m)
+}
+
+// checkNotInterrupted returns apply.ErrInterrupted if the command has been interrupted, and otherwise nil.
+func (c *cutOverRun) checkNotInterrupted() error {
+	select {
+	case <-c.interrupt:
+		return apply.ErrInterrupted
+	default:
+		return nil
+	}
+}
+
+// beginStep reports that the previous step of the cut-over is done, unless it failed, and that the step of the given
+// kind has started.
+func (c *cutOverRun) beginStep(kind plan.Kind) {
+	if c.currentStep == kind {
+		return
+	}
+	if !c.hasStepFailed {
+		c.emitStep(apply.StepDone)
+	}
+	c.currentStep, c.hasStepFailed = kind, false
+	c.emitStep(apply.StepStarted)
+	if at := slices.IndexFunc(c.approvedPlan.Steps, func(s plan.Step) bool { return s.Kind == kind }); at >= 0 {
+		title := kind.Word()
+		if kind == plan.RetireOld { // the node stays in the swarm if only some of its applications move
+			title = "finish the move from"
+		}
+		c.viewBefore.Sayf("\nStep %d of %d: %s %s\n", at+1, len(c.approvedPlan.Steps), title,
+			c.approvedPlan.Steps[at].Node)
+	} else if kind == plan.GoBack {
+		c.viewBefore.Sayf("\nReturning to the old nodes.\n")
+	}
+}
+
+func (c *cutOverRun) emitStep(event apply.EventType) {
+	if s := lists.Pointer(c.approvedPlan.Steps, func(s *plan.Step) bool { return s.Kind == c.currentStep }); s != nil {
+		c.emit(apply.Event{Type: event, Step: s.ID, Kind: string(s.Kind), Node: s.Node})
+	}
+}
+
+// emit writes a JSON event of the cut-over itself, if the output is JSON. The events of its stages appear in between.
+func (c *cutOverRun) emit(e apply.Event) {
+	e.At = c.viewBefore.Now().UTC()
+	if c.sink != nil {
+		c.sink.Event(e)
+	}
+}
+
+func (c *cutOverRun) printNote(text string) {
+	c.emit(apply.Event{Type: apply.Note, Text: text})
+	c.viewBefore.Sayf("  %s\n", text)
+}
