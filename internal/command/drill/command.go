@@ -154,7 +154,7 @@ func (s *Driller) printResult(p DrillLine) (status error) {
 // the sandbox stops.
 func (d *drillRun) forwardPorts(ctx context.Context) error {
 	line := DrillLine{Proof: d.proof}
-	// the drill's result explains a sandbox that does not answer
+	// If the sandbox does not answer, the drill's result already says why.
 	listening, _ := d.sandboxEffects.Drills.Listening(ctx, d.proof.Node)
 	for _, w := range d.subject.Workloads {
 		for _, port := range listening[w.ID()] {

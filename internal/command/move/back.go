@@ -131,7 +131,7 @@ func (c *cutOverRun) StartOld(ctx context.Context, m *state.Move) (err error) {
 	if m.Whole {
 		return nil
 	}
-	// so that the data restored on the new nodes never becomes the data home
+	// Record the old nodes as the data homes, so that the copies restored on the new nodes never count as current.
 	_, err = c.mover.recordDataHomes(ctx, c.viewDuring)
 	return err
 }

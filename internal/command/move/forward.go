@@ -28,7 +28,7 @@ import (
 
 // CatchUp implements CutOverSteps.
 func (c *cutOverRun) CatchUp(ctx context.Context) (*state.Move, error) {
-	// the plan may have expired during the return of an interrupted cut-over
+	// The plan may have expired during the return of an interrupted cut-over.
 	if c.viewBefore.Now().After(c.approvedPlan.BegunUntil()) {
 		return nil, expiredPlanError("The applications run on " + words.Some(c.approvedPlan.Move.From) + ".")
 	}
