@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/goaltext"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/cluster"
@@ -114,10 +115,10 @@ func openGoalsError(p *plan.Plan) error {
 // describePending returns a sentence on a goal that a recovery or a restore leaves to the next apply. It names the work
 // to do, or else says what is wrong.
 func describePending(u plan.Unmet) string {
-	if cluster.NamesWork(u.Goal) {
+	if goaltext.NamesWork(u.Goal) {
 		return "Still to do: " + u.Goal + "."
 	}
-	headline, _ := cluster.SplitReason(u.Reason)
+	headline, _ := goaltext.SplitReason(u.Reason)
 	return headline + "."
 }
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/goaltext"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -59,7 +59,7 @@ func messageBody(group []message, namesAll bool) (texts []string, remedy layout.
 func (v planView) unmetDiagnostics() layout.Document {
 	return unmetGoalDiagnostics(lists.Map(v.Unmet, func(u plan.Unmet) plan.Unmet {
 		if !v.isVerbose && v.isCurrentProblem(u.Reason, u.Remedy) {
-			u.Reason, _ = cluster.SplitReason(u.Reason)
+			u.Reason, _ = goaltext.SplitReason(u.Reason)
 			u.Remedy = "See the current problems above."
 		}
 		return u
@@ -89,7 +89,7 @@ func unmetGoalDiagnostics(list []plan.Unmet, isVerbose bool) (diagnostics layout
 		texts, _ := messageBody(causes, true)
 		_, remedy := messageBody(group, true)
 		var headline string
-		headline, texts[0] = cluster.SplitReason(texts[0])
+		headline, texts[0] = goaltext.SplitReason(texts[0])
 		texts = lists.Filter(append(texts, unplannedWork(group)...), func(text string) bool { return text != "" })
 		diagnostics = append(diagnostics, layout.Diagnostic{
 			Label: "Problem", Tone: layout.Danger, Code: group[0].code,
@@ -102,13 +102,13 @@ func unmetGoalDiagnostics(list []plan.Unmet, isVerbose bool) (diagnostics layout
 
 // unplannedWork returns a sentence for each kind of work that a group of unmet goals leaves out.
 func unplannedWork(group []message) (sentences []string) {
-	work := lists.Filter(group, func(m message) bool { return cluster.NamesWork(m.goal) })
+	work := lists.Filter(group, func(m message) bool { return goaltext.NamesWork(m.goal) })
 	for _, alike := range words.Alike(work, func(m message) string { return m.withoutSubject(m.goal) }) {
 		goal := alike[0].goal
 		if others := words.Others(alike, func(m message) string { return m.subject }); len(others) > 0 {
 			goal += " (also " + words.List(others) + ")"
 		}
-		sentences = append(sentences, cluster.NotPlanned(goal))
+		sentences = append(sentences, goaltext.NotPlanned(goal))
 	}
 	return sentences
 }
