@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/command/catalog"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
@@ -97,7 +98,7 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 		fmt.Fprintf(s.Out, "  %s\n", terminal.ShownText(name))
 	}
 	for _, change := range changes {
-		_, _ = fmt.Fprintln(s.Out, terminal.ShownText(change))
+		_, _ = fmt.Fprintln(s.Out, layout.Plain(change))
 	}
 	if len(missing) > 0 {
 		s.Printf("The configuration also reads these files, which are not in the backup. Provide them first:\n")

@@ -8,7 +8,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/words"
-	"github.com/requeen/requeen/internal/output/terminal"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -23,7 +23,7 @@ func (s *Commands) pruneSnapshots(ctx context.Context, repo *repository.Reposito
 		notes = append(notes, err.Error())
 	}
 	for _, note := range notes {
-		fmt.Fprintf(s.Err, "Note: %s\n", terminal.ShownText(note))
+		fmt.Fprintf(s.Err, "Note: %s\n", layout.Plain(note))
 	}
 }
 

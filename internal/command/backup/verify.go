@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 	"github.com/requeen/requeen/internal/command/drill"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
+	"github.com/requeen/requeen/internal/output/layout"
 	"github.com/requeen/requeen/internal/output/terminal"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -149,7 +150,7 @@ func (s *Commands) showVerified(b state.Backup, done verified, unrecorded string
 	fmt.Fprintf(s.Out, "Backup %s verified: %s\n", b.ID, done.Level)
 	fmt.Fprintf(s.Out, "  %d files are present and unchanged\n", len(b.Stored))
 	for _, check := range done.Snapshots {
-		fmt.Fprintf(s.Out, "  %s\n", terminal.ShownText(describeSnapshotCheck(check)))
+		fmt.Fprintf(s.Out, "  %s\n", layout.Plain(describeSnapshotCheck(check)))
 	}
 	if done.Level != state.LevelObjects {
 		r := done.Report
