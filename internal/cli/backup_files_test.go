@@ -95,12 +95,12 @@ func TestBackupFiles(t *testing.T) {
 		{[]string{id[:12], "directory.web", "*/a*", "/top.txt"}, 0, `^.* data/a\.txt\n.* top\.txt\n$`, ""},
 		{[]string{"latest", "volume.web", "data/"}, 0, `^.* data\n.*a.txt\n.*b.txt\n.*x1b.*\n$`, ""},
 		{[]string{"latest", "volume.web", "top.txt", "-out=-"}, 0, `^on top$`, ""},
-		{[]string{"latest", "volume.web", "data", "-out=-"}, 1, `^this is a$`, "More than one file fits"},
-		{[]string{"latest", "volume.web", "out", "-out=-"}, 1, `^$`, "is no file but a link"},
+		{[]string{"latest", "volume.web", "data", "-out=-"}, 1, `^this is a$`, "More than one file matches"},
+		{[]string{"latest", "volume.web", "out", "-out=-"}, 1, `^$`, "not a regular file"},
 		{[]string{"latest", "volume.web", "-out=-"}, 1, `^$`, "needs a PATH"},
-		{[]string{"latest", "volume.web", "*.txt", "*.pdf"}, 1, `^.* top\.txt\n$`, `No file of volume.web fits "*.pdf"`},
-		{[]string{"latest", "volume.web", "../x"}, 1, `^$`, "names no file"},
-		{[]string{"latest", "volume.web", "[x"}, 1, `^$`, `No file of volume.web fits "[x"`},
+		{[]string{"latest", "volume.web", "*.txt", "*.pdf"}, 1, `^.* top\.txt\n$`, `No file in volume.web matches "*.pdf"`},
+		{[]string{"latest", "volume.web", "../x"}, 1, `^$`, "is outside the volume or directory"},
+		{[]string{"latest", "volume.web", "[x"}, 1, `^$`, `No file in volume.web matches "[x"`},
 		{[]string{"latest", "web"}, 1, `^$`, "is a volume and a directory"},
 		{[]string{"latest", "db"}, 1, `^$`, "was made without volume.db"},
 		{[]string{id, "none"}, 1, `^$`, "It holds volume.web, directory.web and volume.db"},
@@ -108,14 +108,14 @@ func TestBackupFiles(t *testing.T) {
 	} {
 		status, out, errOut := typed(slices.Concat(files, tt.args)...)
 		if tt.args[0] == "latest" && tt.status == 0 { // the newest backup lacks the data
-			tt.err = "Using the older " + id
+			tt.err = "Using the older backup " + id
 		}
 		if status != tt.status || !regexp.MustCompile(tt.out).MatchString(out) || !strings.Contains(unwrapped(errOut), tt.err) || (tt.err == "") != (errOut == "") {
 			t.Errorf("%q: status %d\n%s\n%s", tt.args, status, out, errOut)
 		}
 	}
 
-	if status, out, errOut := typed("backup", "files", "latest", "volume.web", "data/a*", "data/b*", "-out", "found"); status != 0 || out != "2 files of volume.web are in found.\n" {
+	if status, out, errOut := typed("backup", "files", "latest", "volume.web", "data/a*", "data/b*", "-out", "found"); status != 0 || out != "Wrote 2 files of volume.web to found.\n" {
 		t.Errorf("status %d\n%s\n%s", status, out, errOut)
 	}
 	info, err := os.Stat("found/data/b.txt")
@@ -123,14 +123,14 @@ func TestBackupFiles(t *testing.T) {
 		t.Errorf("%+v, %v", info, err)
 	}
 	// What is there is not written over, and nothing is written beside it.
-	if status, _, errOut := typed("backup", "files", "latest", "volume.web", "-out", "found"); status != 1 || !strings.Contains(unwrapped(errOut), "nothing is written over") {
+	if status, _, errOut := typed("backup", "files", "latest", "volume.web", "-out", "found"); status != 1 || !strings.Contains(unwrapped(errOut), "does not overwrite files") {
 		t.Errorf("status %d\n%s", status, errOut)
 	}
 	if _, err := os.Lstat("found/top.txt"); err == nil {
 		t.Error("something was written beside it")
 	}
 	// A link that leads out is left out and named.
-	if status, out, errOut := typed("backup", "files", "latest", "volume.web", "-out", "all"); status != 1 || !strings.Contains(out, "4 files of volume.web are in all") || !strings.Contains(unwrapped(errOut), `"out" is left out: it is a link that leads out, to "/etc/passwd"`) {
+	if status, out, errOut := typed("backup", "files", "latest", "volume.web", "-out", "all"); status != 1 || !strings.Contains(out, "Wrote 4 files of volume.web to all") || !strings.Contains(unwrapped(errOut), `"out" is left out: it is a link that points outside the directory, to "/etc/passwd"`) {
 		t.Errorf("status %d\n%s\n%s", status, out, errOut)
 	}
 	if _, err := os.Lstat("all/out"); err == nil {

@@ -8,7 +8,7 @@ import (
 )
 
 // TestRemoveKeepsTheLastGoodCopy: the copy in the first repository is damaged, the one offsite is the newest
-// verified backup that is left. "the newest verified one of the swarm, a volume or a directory" is refused, says the help.
+// verified backup that is left. "the newest verified backup of the swarm, a volume or a directory" is refused, says the help.
 func TestRemoveKeepsTheLastGoodCopy(t *testing.T) {
 	_, place := withData(t)
 	root := filepath.Dir(place)
@@ -30,7 +30,7 @@ func TestRemoveKeepsTheLastGoodCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	newest := list[0].Name()
-	if status, _, errOut := typed("backup", "remove", "-auto-approve", newest); status != 1 || !strings.Contains(unwrapped(errOut), "is the newest verified one of the swarm") {
+	if status, _, errOut := typed("backup", "remove", "-auto-approve", newest); status != 1 || !strings.Contains(unwrapped(errOut), "is the newest verified backup of the swarm") {
 		t.Fatalf("with two good copies: status %d\n%s", status, errOut)
 	}
 	if err := os.Remove(filepath.Join(root, newest, "config.tar.zst.age")); err != nil {

@@ -43,7 +43,7 @@ func TestLookAtRepositories(t *testing.T) {
 	if r := found["used"]; !r.Usable || r.FirstUse != nil || len(r.Diagnostics()) > 0 {
 		t.Errorf("%+v", r)
 	}
-	if r := found["readonly"]; r.Usable || r.Problem == nil || !strings.Contains(r.Problem.Text, "nothing can be stored there") {
+	if r := found["readonly"]; r.Usable || r.Problem == nil || !strings.Contains(r.Problem.Text, "can't be written to") {
 		t.Errorf("%+v", r)
 	}
 	if r := found["away"]; r.Usable || r.Problem == nil || r.Problem.Code != diag.RepositoryElsewhere {

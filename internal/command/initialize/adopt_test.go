@@ -75,7 +75,7 @@ func TestNodes(t *testing.T) {
 			if c := node(t, made, "m1").Connection; c.SSH.String() != "ops@m1:2222" || c.Become != "sudo" {
 				t.Errorf("%+v", c)
 			}
-			if c := node(t, made, "w1").Connection; c.SSH.String() != "ops@10.0.0.13" || c.Become != "sudo" {
+			if c := node(t, made, "w1").Connection; c.SSH.String() != "ops@10.0.0.13:2222" || c.Become != "sudo" {
 				t.Errorf("%+v", c)
 			}
 		}, ""},

@@ -19,7 +19,7 @@ func TestNotifyDamage(t *testing.T) {
 	n.result.Damage = append(n.result.Damage, repository.Finding{Repository: "offsite", Node: "w1", Cause: "a pack is missing",
 		Backups: map[string]state.Damage{earlier.ID: {Sources: []string{"volume.shop_db"}}}})
 	n.run(nil, n.backup())
-	n.expect("Stored data of w1 are damaged in repository \"offsite\"\nA pack is missing. That affects volume.shop_db in 1 backup.\nThe new backup is intact.", true)
+	n.expect("Stored data of w1 is damaged in repository \"offsite\"\nA pack is missing. That affects volume.shop_db in 1 backup.\nThe new backup is intact.", true)
 	n.result.Made = nil
 	n.run(diag.Diagnostic{Severity: diag.Error, Summary: "The disk is full"})
 	n.expect("shop is not backed up: The disk is full\nLast good backup: none", false)
@@ -41,7 +41,7 @@ func TestTheAllClearNamesDamageThatStays(t *testing.T) {
 	earlier.AddDamage(state.Damage{Sources: []string{"volume.shop_db"}})
 	n.result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{earlier}}}}
 	n.result.Damage = append(n.result.Damage, repository.Finding{Repository: "offsite", Node: "w1", Cause: "a pack is missing"})
-	for _, message := range []string{"Stored data of w1", "prod: backup state is good again, but earlier backups stay damaged\n" +
+	for _, message := range []string{"Stored data of w1", "prod: backup state is good again, but earlier backups are still damaged\n" +
 		"1 earlier backup has damaged data in repository \"offsite\".\nCheck the storage's disk. After a break-in, -as-of", ""} {
 		n.run(nil, n.backup())
 		n.expect(message, true)
@@ -55,5 +55,5 @@ func TestALossSuggestsNoOldSightingAsItsTime(t *testing.T) {
 	n.result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", URL: "s3://b", Looked: state.Present, Lost: lost}}}
 	n.run(nil, n.backup())
 	n.expect("At least 2 backups have vanished from repository \"offsite\"\nThe newest known is b, last seen "+words.Time(lost[1].SeenAt)+
-		".\nA bucket with versions still has them. To find the time for -as-of:\nrequeen backup list\n", false)
+		".\nA bucket with versioning still has them. To find the time for -as-of:\nrequeen backup list\n", false)
 }

@@ -30,7 +30,7 @@ func TestLockTimeout(t *testing.T) {
 		told  string
 	}{
 		"nobody is in the way": {limit: time.Hour, errs: []error{nil}, tries: 1},
-		"it ends":              {limit: time.Hour, errs: []error{held, held, nil}, tries: 3, told: "Waiting for another run, at most 1h: repository nas is locked by another run: bob@ci pid 7"},
+		"it ends":              {limit: time.Hour, errs: []error{held, held, nil}, tries: 3, told: "Waiting for another run, at most 1h: repository \"nas\" is locked by another run: bob@ci pid 7"},
 		"a copy's lock":        {limit: time.Hour, errs: []error{&lock.LockedError{Lock: held.Lock}, &lock.LockedError{Lock: held.Lock, Age: time.Minute}, nil}, tries: 3, told: "bob@ci pid 7"},
 		"this machine's":       {limit: time.Hour, errs: []error{&apply.BusyError{Journal: "/x"}, nil}, tries: 2, told: "Another process on this machine"},
 		"in words of its own":  {limit: time.Hour, errs: []error{ExplainHeld(held, "Nothing was changed", "wait until it ends"), nil}, tries: 2, told: "Another run holds the lock of repository \"nas\""},
