@@ -58,9 +58,10 @@ func TestHooksOfCopies(t *testing.T) {
 func TestHookOfABackupWithoutItsCopy(t *testing.T) {
 	s, dir, _ := hooked(t)
 	p := backupPlan()
-	p.Unmet = []plan.Unmet{{Code: diag.RepositoryUnusable, Goal: `backup "state": a copy in repository nas`, Reason: "It is not mounted."}}
+	p.Unmet = []plan.Unmet{{Code: diag.RepositoryUnusable, Goal: `backup "state": a copy in repository nas`,
+		Reason: `Repository "nas" is not mounted.`}}
 	s.AfterRun(p, apply.Result{Backups: []state.Backup{{ID: "20260301T031012Z-abcdef", Kind: state.KindRegular, Backup: "state", TakenAt: s.Now()}}}, s.Now(), nil)
-	if e := event(t, dir, "failure"); e.Code != diag.RepositoryUnusable || !strings.Contains(e.Error, "a copy in repository nas") {
+	if e := event(t, dir, "failure"); e.Code != diag.RepositoryUnusable || !strings.Contains(e.Error, `Repository "nas"`) {
 		t.Errorf("the event is %+v", e)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "success")); err == nil {
