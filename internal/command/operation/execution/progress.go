@@ -7,6 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/base/diag"
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/command/operation/assessment"
+	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/command/operation/planning"
 	"github.com/requeen/requeen/internal/command/operation/workspace"
 	"github.com/requeen/requeen/internal/output/view"
@@ -20,7 +21,7 @@ type Progress struct {
 	planning.Basis
 	// Plan is the last plan that apply has taken up, by which the command's result is judged. It is nil before the first.
 	Plan *plan.Plan
-	// Runs lists the runs in their order.
+	// Runs lists the runs in their order, without their observations.
 	Runs []Run
 	// Tasks lists what the user has to do afterwards.
 	Tasks []plan.Hazard
@@ -29,6 +30,8 @@ type Progress struct {
 // With returns the progress after a run.
 func (p Progress) With(run Run) Progress {
 	p.Known = run.Known
+	// A scheduled run may retry for hours, so the record must not keep each attempt's observations in memory.
+	run.Known, run.active = observation.Knowledge{}, nil
 	p.Runs = append(slices.Clip(p.Runs), run)
 	return p.WithTasks(run.HostnameTasks...).WithTasks(run.Tasks...)
 }

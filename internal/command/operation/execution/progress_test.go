@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/command/operation/observation"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -13,6 +14,19 @@ func TestProgressIsAValue(t *testing.T) {
 	base.With(Run{})
 	if made.WithoutBackups(); len(made.NewBackups().Made) != 1 || len(base.Runs) != 3 {
 		t.Errorf("another copy has changed the runs: %+v", made.Runs)
+	}
+}
+
+func TestProgressKeepsOnlyTheLatestObservation(t *testing.T) {
+	first, second := &state.State{}, &state.State{}
+	progress := Progress{}.
+		With(Run{Known: observation.Knowledge{Latest: first}, active: &activeRun{}}).
+		With(Run{Known: observation.Knowledge{Latest: second}})
+	if progress.Known.Latest != second {
+		t.Error("the latest observation is lost")
+	}
+	if attempt := progress.Runs[0]; attempt.Known.Latest != nil || attempt.active != nil {
+		t.Error("an earlier attempt keeps its observation in memory")
 	}
 }
 
