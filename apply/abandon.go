@@ -276,7 +276,7 @@ func (r *runner) forgetFetchedInVain(ctx context.Context, err error) {
 // them. Data that stay are in nobody's way.
 func (l LeftOnHosts) forgetFetched(ctx context.Context, ports Ports, h state.Host) {
 	if len(h.DataRestores) > 0 { // a holder that stays makes ForgetData fail, which is reported
-		_ = runstate.OptionalOf(ports).ReleaseHolders(ctx, h.Name, []state.Holder{{Restore: l.Recovery}})
+		_ = runstate.OptionalOf(ports).ReleaseHolders(ctx, h.Name, []state.HolderOwner{{Restore: l.Recovery}})
 	}
 	for _, left := range h.DataRestores {
 		source, isOwn := strings.CutPrefix(left.ID, l.Recovery+".")

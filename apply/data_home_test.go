@@ -217,7 +217,7 @@ func (d *drained) Observe(ctx context.Context) (*state.State, error) {
 			s.Home, s.RunsOn, s.Unplaced = "node2", nil, 1
 			db := st.Swarm.Application("db")
 			db.Tasks, db.Constraints = nil, state.WithHome(nil, "node2")
-			lists.Pointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == "node2" }).Availability = state.AvailabilityDrain
+			lists.FindPointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == "node2" }).Availability = state.AvailabilityDrain
 		}
 	}
 	return st, nil

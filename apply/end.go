@@ -33,7 +33,7 @@ func (r *runner) report(ctx context.Context, err error) Result {
 
 // sayLeftOut says what a backup lacks, in a sentence without a full stop for each node and reason.
 func sayLeftOut(backup string, list []LeftOut) (texts []string) {
-	for _, group := range words.Alike(list, func(l LeftOut) string { return l.Node + " " + l.LastBackup + " " + l.Reason }) {
+	for _, group := range words.GroupBy(list, func(l LeftOut) string { return l.Node + " " + l.LastBackup + " " + l.Reason }) {
 		names := lists.Map(group, func(l LeftOut) string { return l.Source })
 		l, it := group[0], words.Plural(len(group), "it", "them")
 		last := "no backup contains " + it
@@ -53,7 +53,7 @@ func (r *runner) failedSources() error {
 		mayBeMissing := func(l LeftOut) bool {
 			d := b.Source(l.Source)
 			return d == nil ||
-				!outcome.Source{IsFound: d.Found, IsDisposable: d.Durability.IsDisposable(), LacksSpace: d.NoRoomIn != ""}.FailsRun()
+				!outcome.Source{IsDiscovered: d.Found, IsDisposable: d.Durability.IsDisposable(), LacksSpace: d.NoRoomIn != ""}.FailsRun()
 		}
 		for _, text := range sayLeftOut(b.ID, slices.DeleteFunc(slices.Clone(r.Result.LeftOut[b.ID]), mayBeMissing)) {
 			texts = append(texts, text+".")

@@ -311,7 +311,7 @@ func storedObjectOf(s plan.Step, seen *state.State) state.StoredObject {
 	if r == nil {
 		return state.StoredObject{}
 	}
-	source, _ := state.SplitRenamed(restore.SourceID(s))
+	source, _ := state.SplitRenamedSource(restore.SourceID(s))
 	for i := range r.Backups {
 		for _, o := range r.Backups[i].Stored {
 			if r.Backups[i].ID == s.DataRestore.Backup && o.SHA256 == s.DataRestore.ObjectSHA256 {

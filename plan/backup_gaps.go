@@ -14,10 +14,10 @@ func (p *planner) findBackupGaps() {
 		return
 	}
 	// This shortcut saves most plans the cost of the full verdict.
-	if len(p.Cluster.Sources.UnprotectedDatabases())+len(p.Cluster.Sources.Inventory().Unchecked) == 0 {
+	if len(p.Cluster.Sources.UnprotectedDatabases())+len(p.Cluster.Sources.Inventory().UnobservedNodes) == 0 {
 		return
 	}
-	report := verdict.Judge(verdict.Input{Cluster: p.Cluster, Needs: p.Needs, Now: p.In.Now})
+	report := verdict.Judge(verdict.Input{Cluster: p.Cluster, Needs: p.BackupNeeds, Now: p.In.Now})
 	for _, flaw := range lists.Filter(report.Flaws, verdict.Flaw.IsBackupGap) {
 		if slices.ContainsFunc(stores, func(s Step) bool { return flaw.Concerns(s.Backup, p.In.Quick) }) {
 			p.Plan.BackupGaps = lists.AppendNew(p.Plan.BackupGaps, flaw.Sources...)

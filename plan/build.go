@@ -27,7 +27,7 @@ func Build(in Input) (*Plan, error) {
 			return nil, fmt.Errorf("plan: %w", err)
 		}
 		var isNew bool
-		if restraints, isNew = p.shape.Restrain(); !isNew {
+		if restraints, isNew = p.shape.NextRestraints(); !isNew {
 			return unlessRefused(in, p)
 		}
 	}
@@ -41,7 +41,7 @@ func unlessRefused(in Input, made *planner) (*Plan, error) {
 	}
 	p := newPlanner(in, shape.Restraints{})
 	for _, u := range unmatched {
-		p.Unmet(u)
+		p.AddUnmetGoal(u)
 	}
 	p.addHazardsAndSummary()
 	if err := p.simulateSteps(); err != nil {
@@ -62,9 +62,9 @@ func build(in Input, restraints shape.Restraints) (*planner, error) {
 	if err := p.runPhases(p.phasesOf(kind)); err != nil {
 		return nil, err
 	}
-	p.finder.ReportChosenCopies()
-	p.shape.Forecast()
-	p.restores.Data.PlanMembers()
+	p.finder.WarnOfChosenCopies()
+	p.shape.AddForecast()
+	p.restores.Data.PlanReplicatedStoreMembers()
 	p.addHazardsAndSummary()
 	return p, p.simulateSteps()
 }
@@ -97,7 +97,7 @@ func kindOf(d *draft.Draft) planKind {
 		return pruneOnly
 	case in.Create && (in.State.Swarm == nil || in.State.Swarm.CreatedAs != in.Config.Cluster.Name):
 		return creation
-	case d.Partial():
+	case d.HasTargets():
 		return partial
 	case in.Restore == "":
 		return ordinary
@@ -120,13 +120,13 @@ type phase func()
 func (p *planner) phasesOf(kind planKind) []phase {
 	switch kind {
 	case moveStage:
-		return []phase{p.refuseWrongClusterOrTime, p.moves.MoveStage}
+		return []phase{p.refuseWrongClusterOrTime, p.moves.PlanMoveStage}
 	case laterSchedules:
 		return []phase{p.refuseWrongClusterOrTime, p.refuseDuringMove, p.schedules.PlanAnnouncedSchedules}
 	case pruneOnly:
 		return []phase{p.refuseWrongClusterOrTime, p.refuseDuringMove, p.backups.PruneOnly}
 	case creation:
-		return []phase{p.refuseWrongClusterOrTime, p.reportUnidentifiedNodes, p.shape.ReportUnfitForCreation, p.stopIfGoalsUnmet, p.findDueBackups, p.backups.ReportBlockedBackups, p.stopIfGoalsUnmet,
+		return []phase{p.refuseWrongClusterOrTime, p.reportUnidentifiedNodes, p.shape.ReportObstaclesToCreation, p.stopIfGoalsUnmet, p.findDueBackups, p.backups.ReportBlockedBackups, p.stopIfGoalsUnmet,
 			p.shape.PlanCreation, p.schedules.AnnounceWithFirstBackups}
 	case filesRestore:
 		return append(p.opening(), p.planFilesRestore, p.reportStateRecordProblem)
@@ -156,14 +156,14 @@ func (p *planner) opening() []phase {
 
 // recovering brings back a swarm that has no leader, or continues an interrupted recovery.
 //
-// ClimbLadder plans a new recovery whole, by the lowest rung that serves: start, force or restore.
+// PlanRecovery plans a new recovery whole, by the lowest rung that serves: start, force or restore.
 // internal/recovery/order.go lists the phases of the last two.
 // The other phases finish what an earlier run has begun. The checks, the first backups and the schedules follow in upkeep.
 func (p *planner) recovering() []phase {
 	return []phase{
-		p.recovery.ClimbLadder,
-		p.recovery.FinishStart,
-		p.recovery.ReportSwarmMadeAnew,
+		p.recovery.PlanRecovery,
+		p.recovery.StartWorkersAndAwaitServices,
+		p.recovery.ReportRecreatedSwarm,
 		p.recovery.RejoinNodes,
 		p.restores.ContinueRestores,
 		p.restores.FinishRecovery,
@@ -174,28 +174,28 @@ func (p *planner) recovering() []phase {
 func (p *planner) upkeep() []phase {
 	if p.In.AsOf != "" { // no repository can be written to, so backups and schedules follow in plans of their own
 		return []phase{
-			p.recovery.StartAwayNodes,
-			p.recovery.PlanChecks,
-			p.shape.FindRefill,
+			p.recovery.StartInactiveNodes,
+			p.recovery.PlanVerifyCommands,
+			p.shape.FindDataForEmptyHosts,
 			p.recovery.ReportNoLeader,
-			p.shape.PlanShape,
+			p.shape.PlanNodesAndSettings,
 			p.schedules.AnnounceWithFirstBackups,
 		}
 	}
 	return []phase{
-		p.recovery.StartAwayNodes,
+		p.recovery.StartInactiveNodes,
 		p.backups.MarkDueIfDataNowReadable,
-		p.recovery.PlanChecks,
+		p.recovery.PlanVerifyCommands,
 		p.backups.PlanAfterRecovery,
-		p.shape.FindRefill,
+		p.shape.FindDataForEmptyHosts,
 		p.recovery.ReportNoLeader,
 		p.backups.DeferBackupsUntilAfterRecovery,
 		p.backups.ReportBackupsWaitingForSwarm,
 		p.backups.PlanDueBackups,
-		p.moves.AnnounceMove,
-		p.shape.AnnouncePostponed,
+		p.moves.AnnounceCopyAhead,
+		p.shape.AnnouncePostponedNodes,
 		p.backups.ReportStaleSources,
-		p.shape.PlanShape,
+		p.shape.PlanNodesAndSettings,
 		p.stopIfRecoveryRefused,
 		p.planSchedules, // before a copy, which can take a day: from then on others may change the cluster
 		p.backups.Repositories.PlanCopies,

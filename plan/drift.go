@@ -89,7 +89,7 @@ func applicationDrift(c *cluster.Cluster) (list []Unmet) {
 	if !c.Quorum.IsSwarmUsable() {
 		return nil
 	}
-	for _, f := range health.Failing(health.Judge(c.Observed, forecast.Expected(c))) {
+	for _, f := range health.Failing(health.Judge(c.Observed, forecast.HealthExpectations(c))) {
 		t := document.TroubleOf(f)
 		list = append(list, Unmet{Code: t.Code, About: cluster.Goal{Value: "run " + t.Name + " as planned"}, Node: t.Node,
 			Reason: t.Name + " " + t.Text, Remedy: "To see what to do: requeen status"}.Worded())
@@ -222,7 +222,7 @@ func NewestWith(st *state.State, like state.Backup, id string) *state.Backup {
 		holds = func(b *state.Backup) bool { return b.CopyOf(*listed) != nil }
 	}
 	selector := lineage.NewSelector(in, &state.Swarm{Epoch: like.Epoch, ParentEpoch: like.ParentEpoch})
-	if best := selector.WithPartial().Likeliest(func(b *state.Backup) bool { return b.Backup == like.Backup && holds(b) }); best != nil {
+	if best := selector.WithPartial().NewestOnLikeliestBranch(func(b *state.Backup) bool { return b.Backup == like.Backup && holds(b) }); best != nil {
 		return best.Backup
 	}
 	return nil
@@ -326,7 +326,7 @@ func NewestDrill(st *state.State, block string, now time.Time, whole bool) (newe
 }
 
 // GoalLeader is the goal of a plan that the swarm is brought back.
-func GoalLeader(cfg *schema.Config) cluster.Goal { return draft.GoalLeader(cfg) }
+func GoalLeader(cfg *schema.Config) cluster.Goal { return draft.LeaderGoal(cfg) }
 
 // GoalBack is the goal of a plan that a declared node takes part in the swarm again.
-func GoalBack(name string) cluster.Goal { return draft.GoalBack(name) }
+func GoalBack(name string) cluster.Goal { return draft.NodeRejoinedGoal(name) }

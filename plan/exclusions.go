@@ -20,7 +20,7 @@ func (p *planner) refusalsForUnmatchedExcludes(exclude []string) (list []Unmet) 
 	if len(exclude) == 0 {
 		return nil
 	}
-	known := selection.KnownIn(p.Cluster)
+	known := selection.CollectKnownParts(p.Cluster)
 	restored := p.restoredParts()
 	for _, pattern := range lists.Set(exclude) {
 		mayExist := known.MayHave(pattern) || !p.isFullyObservedFor(pattern)
@@ -47,15 +47,15 @@ func (p *planner) refusalsForUnmatchedExcludes(exclude []string) (list []Unmet) 
 func isLikelyTypoOf(pattern, part string) bool {
 	const longestShort = 5
 	_, name, _ := strings.Cut(pattern, ".")
-	name = path.Base(state.SourceSubject(name))
-	return words.Nearest(pattern, []string{part}) != "" && (len(name) > longestShort || strings.Contains(part, name))
+	name = path.Base(state.SourceVolumeOrPath(name))
+	return words.NearestName(pattern, []string{part}) != "" && (len(name) > longestShort || strings.Contains(part, name))
 }
 
 // isFullyObservedFor reports whether every host and backup was read that could have a part of the kind that pattern
 // names.
 func (p *planner) isFullyObservedFor(pattern string) bool {
 	seen := p.Cluster.Observed
-	if selection.IsObject(pattern) {
+	if selection.SelectsSwarmObjects(pattern) {
 		isUnread := func(opened state.Parts) bool { return opened.Problem != nil }
 		return p.Plan.Opens == nil && len(seen.Parts) > 0 && !slices.ContainsFunc(seen.Parts, isUnread)
 	}
@@ -94,5 +94,5 @@ func (p *planner) restoredParts() (parts []string) {
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
 		parts = append(parts, r.Sources...)
 	}
-	return lists.Filter(parts, func(part string) bool { return !state.NamedBy(p.In.Exclude, part) })
+	return lists.Filter(parts, func(part string) bool { return !state.AnyPatternMatches(p.In.Exclude, part) })
 }

@@ -10,7 +10,7 @@ import (
 // markFollowUps sets IsFollowUp on the unmet goals that do not fail a recovery or a restore. Such a run is judged only
 // by the quorum and the applications. Backups, nodes and settings are left to status and the next apply.
 func (p *planner) markFollowUps() {
-	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u Unmet) bool { return u.About == p.GoalLeader() })
+	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u Unmet) bool { return u.About == p.LeaderGoal() })
 	if staysWithoutLeader || !p.recoversOrRestores() {
 		return
 	}
@@ -25,8 +25,8 @@ func (p *planner) recoversOrRestores() bool {
 		return p.In.HasRecovered
 	}
 	awaitsAll := slices.ContainsFunc(p.Plan.Steps, func(s Step) bool { return s.Await != nil && s.Await.All })
-	finishesRecovery := p.In.HasRecovered || awaitsAll && p.restores.UnfinishedFrom() != nil
-	return p.recovery.BringsLeader() || p.In.Restore != "" || finishesRecovery
+	finishesRecovery := p.In.HasRecovered || awaitsAll && p.restores.UnfinishedRecoveryBackup() != nil
+	return p.recovery.RestoresLeader() || p.In.Restore != "" || finishesRecovery
 }
 
 // isMaintenanceGoal reports whether the unmet goal u concerns a backup, a node or the swarm's settings, and not the

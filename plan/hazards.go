@@ -26,7 +26,7 @@ func (p *planner) unsignedHazard(r *state.Repository) {
 		}
 	}
 	if len(list) > 0 {
-		p.Hazard(diag.BackupNotSigned, 0, "", "Repository %q has backups without a valid signature. They are ignored: %s", r.Name, words.List(list))
+		p.AddHazard(diag.BackupNotSigned, 0, "", "Repository %q has backups without a valid signature. They are ignored: %s", r.Name, words.List(list))
 	}
 }
 
@@ -53,13 +53,13 @@ func (p *planner) unreadHazard(r *state.Repository) {
 // hazards gathers what to know before approving, ordered by step, code and
 // node; what is about the whole plan comes first.
 func (p *planner) hazards() {
-	if len(p.Needs) > 0 || p.Shapes() || !p.Cluster.Quorum.IsSwarmUsable() {
-		p.hostHazards(p.Wanted())
+	if len(p.BackupNeeds) > 0 || p.ChangesClusterShape() || !p.Cluster.Quorum.IsSwarmUsable() {
+		p.hostHazards(p.TargetedBackupNeeds())
 		p.managerHazards()
 		p.backups.WarnOfInterruptedRuns()
 	}
 	p.lockHazard()
-	p.recovery.LeftHazards()
+	p.recovery.WarnOfInterruptedRecoveries()
 	p.shape.StrangerHazard()
 	p.shape.ZoneHazard()
 	p.shape.VersionHazard()
@@ -72,7 +72,7 @@ func (p *planner) hazards() {
 	for _, r := range p.Cluster.History.UsedRepositories() {
 		p.repositoryHazards(r)
 	}
-	for _, n := range p.Needs {
+	for _, n := range p.BackupNeeds {
 		p.backups.WarnOfSuspectBackups(n)
 	}
 	p.backups.Data.WarnOfUnprotectedData()
@@ -117,7 +117,7 @@ func (p *planner) stepHazards(s Step) {
 // Of one that no step uses, or that only gets copies, it does so where nothing else tells whether
 // its holder is at work on the cluster.
 func (p *planner) locks(r *state.Repository) bool {
-	copies := r.Lock.Cluster && p.Cluster.Observed.Swarm != nil && !p.Shapes()
+	copies := r.Lock.Cluster && p.Cluster.Observed.Swarm != nil && !p.ChangesClusterShape()
 	uses, elsewhere := false, false
 	for _, s := range p.Plan.Steps {
 		if s.Repository == r.Name && (!copies || !s.OnRepository()) {
@@ -129,7 +129,7 @@ func (p *planner) locks(r *state.Repository) bool {
 	if uses {
 		return !elsewhere
 	}
-	return (p.Shapes() || p.Plan.Recovery != nil) && (!r.Lock.Cluster || p.Cluster.Observed.Swarm == nil)
+	return (p.ChangesClusterShape() || p.Plan.Recovery != nil) && (!r.Lock.Cluster || p.Cluster.Observed.Swarm == nil)
 }
 
 func (p *planner) repositoryHazards(r *state.Repository) {
@@ -159,10 +159,10 @@ func (p *planner) repositoryHazards(r *state.Repository) {
 	p.unreadHazard(r)
 	p.standingHazards(r)
 	if len(damaged) > 0 {
-		p.Hazard(diag.BackupDamaged, 0, "", "Repository %q has damaged backups. They are ignored: %s", r.Name, words.List(damaged))
+		p.AddHazard(diag.BackupDamaged, 0, "", "Repository %q has damaged backups. They are ignored: %s", r.Name, words.List(damaged))
 	}
-	if c := p.Cluster.Declared.Repository(r.Name); c != nil && latest.NeverOpened(c) && readable {
-		p.Hazard(diag.NeverOpened, 0, "", "Repository %q has no identity on this machine, "+
+	if c := p.Cluster.Declared.Repository(r.Name); c != nil && latest.LacksIdentity(c) && readable {
+		p.AddHazard(diag.NeverOpened, 0, "", "Repository %q has no identity on this machine, "+
 			"so its backups can't be test-decrypted. Check that you still have the key", r.Name)
 	}
 }
@@ -174,14 +174,14 @@ func (p *planner) openableHazards() {
 	if !p.In.Here.Known {
 		return
 	}
-	for _, n := range p.Needs {
-		if n.Newest != nil && n.Repo != nil && NeverOpenedSet(n.Newest, n.Holder.Backups, p.In.Now) && !latest.NeverOpened(p.Cluster.Declared.Repository(n.Holder.Name)) {
-			p.Hazard(diag.NeverOpened, 0, "", "No %q backup for the current recipients has ever been test-decrypted. Check that you still have the key", n.Block.Name)
+	for _, n := range p.BackupNeeds {
+		if n.Newest != nil && n.Repo != nil && NeverOpenedSet(n.Newest, n.Holder.Backups, p.In.Now) && !latest.LacksIdentity(p.Cluster.Declared.Repository(n.Holder.Name)) {
+			p.AddHazard(diag.NeverOpened, 0, "", "No %q backup for the current recipients has ever been test-decrypted. Check that you still have the key", n.Block.Name)
 		}
 	}
 	for _, r := range p.Cluster.Declared.Repositories {
 		if node := p.In.Here.IdentityOn[r.Name]; node != "" {
-			p.Hazard(diag.IdentityOnNode, 0, node, "The identity of repository %q is on this machine, which is node %s of the swarm", r.Name, node)
+			p.AddHazard(diag.IdentityOnNode, 0, node, "The identity of repository %q is on this machine, which is node %s of the swarm", r.Name, node)
 		}
 		if keys := p.In.Here.OpensNone[r.Name]; len(keys) > 0 {
 			p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.NeverOpened,
@@ -189,8 +189,8 @@ func (p *planner) openableHazards() {
 				Remedy: fmt.Sprintf("Put the identity's public key into recipients (%s), and plan again. If backups are stored there already, make a new one: requeen apply -backup", strings.Join(keys, ", "))})
 		}
 	}
-	if len(p.Needs) > 0 && UnlockKeyNowhere(p.Cluster.Declared, p.Cluster.Observed) {
-		p.Hazard(diag.UnlockKeyNowhere, 0, "", "Only the running managers know the swarm's unlock key: cluster.unlock_key is not set, and no backup block has unlock_key_escrow")
+	if len(p.BackupNeeds) > 0 && UnlockKeyNowhere(p.Cluster.Declared, p.Cluster.Observed) {
+		p.AddHazard(diag.UnlockKeyNowhere, 0, "", "Only the running managers know the swarm's unlock key: cluster.unlock_key is not set, and no backup block has unlock_key_escrow")
 	}
 }
 
@@ -224,11 +224,11 @@ func UnlockKeyNowhere(cfg *schema.Config, st *state.State) bool {
 // standingHazards tells what is to be known of a repository before it is used.
 func (p *planner) standingHazards(r *state.Repository) {
 	if first := r.FirstUse; first != nil && first.Root {
-		p.Hazard(diag.FirstUseOnRoot, 0, "", "Repository %q has never been used, and %s is on the root file system of the machine that runs requeen. If a disk or a share belongs at %s, it is not mounted",
+		p.AddHazard(diag.FirstUseOnRoot, 0, "", "Repository %q has never been used, and %s is on the root file system of the machine that runs requeen. If a disk or a share belongs at %s, it is not mounted",
 			r.Name, first.Directory, first.Disk)
 	}
 	if r.NoConditionalWrites {
-		p.Hazard(diag.NoConditionalWrites, 0, "", "The storage of repository %q has no conditional writes, so it can't hold the lock", r.Name)
+		p.AddHazard(diag.NoConditionalWrites, 0, "", "The storage of repository %q has no conditional writes, so it can't hold the lock", r.Name)
 	}
 }
 
@@ -247,7 +247,7 @@ func (p *planner) lockHazard() {
 
 // held tells of a lock, with what removes this one.
 func (p *planner) held(l *state.Lock, format string, args ...any) {
-	p.Hazard(diag.LockHeld, 0, "", format, args...)
+	p.AddHazard(diag.LockHeld, 0, "", format, args...)
 	p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy = fmt.Sprintf("Wait for that run. "+
 		"If its machine is gone for good: requeen force-unlock %d", l.Number)
 }
@@ -278,7 +278,7 @@ func (p *planner) hostHazards(needs []*cluster.Need) {
 			tell(cluster.EngineProblem, h.Engine.Problem, diag.EngineUnanswered, name+"'s engine: ")
 		} else if d := n.Diagnosis(); d.Crashed && d.Repair != cluster.SetAsideFile && n.State.State != NodeDamaged {
 			tell(cluster.LastWords, &state.Problem{
-				Text:   fmt.Sprintf("it stopped by itself, with the message %q", d.Words),
+				Text:   fmt.Sprintf("it stopped by itself, with the message %q", d.EngineError),
 				Remedy: "If the cause remains, fix it first. Otherwise the engine stops again.",
 			}, diag.EngineUnanswered, name+"'s engine: ")
 		}
@@ -300,7 +300,7 @@ func (p *planner) managerHazards() {
 			continue
 		}
 		if v.Node == nil && !p.Cluster.Membership.MayBeDeclared(v.Entry) {
-			p.Hazard(diag.UndeclaredManager, 0, "", "Manager %s (%s, node %s) is not in the configuration. It counts for the quorum, but requeen can't check its host",
+			p.AddHazard(diag.UndeclaredManager, 0, "", "Manager %s (%s, node %s) is not in the configuration. It counts for the quorum, but requeen can't check its host",
 				cmp.Or(v.Entry.Hostname, "?"), cmp.Or(v.Entry.ManagerAddr, v.Entry.Addr), v.ID)
 		}
 	}
@@ -320,7 +320,7 @@ func (p *planner) withoutLock() {
 	if r := p.Plan.Recovery; r != nil && r.Backup != "" {
 		text += fmt.Sprintf(". Repository %q is only read", r.Repository)
 	}
-	p.Hazard(diag.NoSharedLock, 0, "", "%s", text)
+	p.AddHazard(diag.NoSharedLock, 0, "", "%s", text)
 }
 
 // cloneHazard names the hosts that have one machine ID and are several machines.
@@ -334,7 +334,7 @@ func (p *planner) cloneHazard() {
 	delete(names, "")
 	for _, id := range slices.Sorted(maps.Keys(names)) {
 		if len(names[id]) > 1 {
-			p.Hazard(diag.MachineIDShared, 0, "", "%s are different machines with the same machine ID, %s", words.List(names[id]), id)
+			p.AddHazard(diag.MachineIDShared, 0, "", "%s are different machines with the same machine ID, %s", words.List(names[id]), id)
 		}
 	}
 }
@@ -346,12 +346,12 @@ func (p *planner) helperHazards(s Step) {
 	}
 	warn := func(n *cluster.Node, consequence string) {
 		p.Plan.Hazards = append(p.Plan.Hazards, Hazard{Code: diag.HelperMissing, Step: s.ID, Node: n.Declared.Name,
-			Text: words.Sentence(fmt.Sprintf("%s: it %s", consequence, p.hosts.HelperNeed(n))), Remedy: p.hosts.HelperRemedy(n)})
+			Text: words.Sentence(fmt.Sprintf("%s: it %s", consequence, p.hosts.DescribeMissingHelper(n))), Remedy: p.hosts.MissingHelperRemedy(n)})
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
 		switch name := n.Declared.Name; {
 		case !p.hosts.IsKnownToLackHelper(n):
-		case s.Drill == name && p.hosts.IsUnrelayed(n):
+		case s.Drill == name && p.hosts.LacksHelperForBecome(n):
 			warn(n, "The drill can't run on "+name)
 		case s.Kind == ArchiveData && isIncrementalOn(s, name):
 			warn(n, "The data of "+name+" is stored as full archives")
@@ -378,7 +378,7 @@ func (p *planner) scheduledResticHazards(s Step) {
 				Code:   diag.ResticMissing,
 				Step:   s.ID,
 				Node:   n.Declared.Name,
-				Remedy: state.InstallRestic(n.Declared.Name),
+				Remedy: state.InstallResticRemedy(n.Declared.Name),
 				Text: fmt.Sprintf("Scheduled runs can't back up data on %s: it has no usable restic, "+
 					"and the restic on %s is not built for %s.", n.Declared.Name, s.Node, h.System),
 			})
@@ -388,7 +388,7 @@ func (p *planner) scheduledResticHazards(s Step) {
 
 func (p *planner) strayScheduleHazards() {
 	for _, b := range StraySchedules(p.Cluster.Declared, p.Cluster.Observed, p.In.Now) {
-		p.Hazard(diag.ScheduleStray, 0, b.ScheduledOn, "%s is not in the configuration, "+
+		p.AddHazard(diag.ScheduleStray, 0, b.ScheduledOn, "%s is not in the configuration, "+
 			"but a schedule on that host made the %q backup %s, %s ago. "+
 			"Its timer, its keys and an old configuration are still on that host, unless someone has removed them",
 			b.ScheduledOn, b.Backup, b.ID, words.Span(p.In.Now.Sub(b.TakenAt)))

@@ -68,11 +68,11 @@ var ObjectKinds = selection.ObjectKinds
 
 // IsObject reports whether a value of -only or -exclude selects individual swarm objects, such as secret.NAME,
 // stack.NAME, application.NAME or missing.
-func IsObject(part string) bool { return selection.IsObject(part) }
+func IsObject(part string) bool { return selection.SelectsSwarmObjects(part) }
 
 // Renamed splits a value of -only that restores an object under another name, such as secret.old=new, into the pattern
 // and the new name.
-func Renamed(part string) (pattern, as string) { return selection.Renamed(part) }
+func Renamed(part string) (pattern, as string) { return selection.SplitRename(part) }
 
 // SecretsToCompare returns the secrets of a backup that are requested, directly or through a requested service. It maps
 // each to the name of the existing secret whose value must be compared with it to decide how it is restored.
@@ -81,4 +81,4 @@ func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]str
 }
 
 // NamedBy reports whether any of the patterns matches the name of a backup's part. In a pattern, * matches any text.
-func NamedBy(patterns []string, part string) bool { return state.NamedBy(patterns, part) }
+func NamedBy(patterns []string, part string) bool { return state.AnyPatternMatches(patterns, part) }

@@ -15,7 +15,7 @@ import (
 // refuseAndStop adds the unmet goal u and skips the remaining planning phases. It does nothing if u is nil.
 func (p *planner) refuseAndStop(u *Unmet) {
 	if u != nil {
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 		p.skipRemainingPhases = true
 	}
 }
@@ -42,19 +42,19 @@ func (p *planner) refuseDuringMove() {
 
 func (p *planner) reportUnidentifiedNodes() {
 	for _, doubt := range p.Cluster.Membership.Doubts() {
-		p.Unmet(*doubt)
+		p.AddUnmetGoal(*doubt)
 	}
 }
 
 func (p *planner) reportStateRecordProblem() {
 	if problem := p.Cluster.Homes.RecordProblem(); problem != nil {
-		p.Unmet(*problem)
+		p.AddUnmetGoal(*problem)
 	}
 }
 
 func (p *planner) stopIfGoalsUnmet() { p.skipRemainingPhases = len(p.Plan.Unmet) > 0 }
 
-func (p *planner) findDueBackups() { p.backups.FindDueBackups(p.moves.FindAhead()) }
+func (p *planner) findDueBackups() { p.backups.FindDueBackups(p.moves.FindMoveToCopyAhead()) }
 
 func (p *planner) refusePartialRecovery() { p.skipRemainingPhases = p.refuseIfTargetsSplitRecovery() }
 
@@ -65,7 +65,7 @@ func (p *planner) planPartsRestore() { p.planRestoreOrDiscardSteps(p.restores.Pl
 // planSwarmRestore plans the requested restore of the whole swarm. If that is impossible, it reports the other unmet
 // goals and skips the remaining phases.
 func (p *planner) planSwarmRestore() {
-	if !p.planRestoreOrDiscardSteps(p.recovery.RestoreAsked) {
+	if !p.planRestoreOrDiscardSteps(p.recovery.PlanRequestedRestore) {
 		p.recovery.ReportNoLeader()
 		p.backups.ReportBackupsWaitingForSwarm()
 		p.schedules.ReportMissingPrerequisites()
@@ -84,7 +84,7 @@ func (p *planner) planRestoreOrDiscardSteps(restore phase) bool {
 	}
 	p.Plan.Steps = p.Plan.Steps[:0]
 	p.Sim = simulation.Begin(p.Cluster)
-	for _, n := range p.Needs {
+	for _, n := range p.BackupNeeds {
 		n.Met = false // It may have been met by the copy that an interrupted run left.
 	}
 	p.Plan.Hazards = slices.DeleteFunc(p.Plan.Hazards, func(h Hazard) bool { return h.Step > 0 })
@@ -103,7 +103,7 @@ func (p *planner) stopIfRecoveryRefused() {
 // planSchedules plans the schedules, unless the changes to the nodes were refused. An updated schedule would then stop
 // backing up a node whose block was removed.
 func (p *planner) planSchedules() {
-	if !p.shape.IsRefused() {
+	if !p.shape.RefusesNodeChanges() {
 		p.schedules.PlanSchedules()
 	}
 }
@@ -125,7 +125,7 @@ func normalizeTargets(in Input) (Input, error) {
 // refuseIfTargetsSplitRecovery reports whether -target would run only a part of a recovery, and adds the refusal if so.
 // If the swarm is running and other managers have yet to rejoin, only targets that name one of those nodes are refused.
 func (p *planner) refuseIfTargetsSplitRecovery() bool {
-	if !p.Partial() {
+	if !p.HasTargets() {
 		return false
 	}
 	whole := p.In
@@ -144,7 +144,7 @@ func (p *planner) refuseIfTargetsSplitRecovery() bool {
 		}
 		back = all.Steps[i].Node
 	}
-	p.Unmet(Unmet{
+	p.AddUnmetGoal(Unmet{
 		Code:  diag.RecoveryTargeted,
 		About: cluster.Goal{Value: "plan a recovery for " + back + " alone"},
 		Reason: fmt.Sprintf("The cluster needs a recovery: %s. "+
@@ -159,7 +159,7 @@ func (p *planner) refuseIfTargetsSplitRecovery() bool {
 // withTargetsPrefix returns summary with a prefix that names the targets if the plan is partial, and otherwise
 // unchanged.
 func (p *planner) withTargetsPrefix(summary string) string {
-	if !p.Partial() {
+	if !p.HasTargets() {
 		return summary
 	}
 	switch {

@@ -39,7 +39,7 @@ type planner struct {
 
 // newPlanner returns a planner with an empty draft for the configuration and observation in in.
 func newPlanner(in Input, restraints shape.Restraints) *planner {
-	in.Config = restraints.WithPostponed(in.Config, in.State)
+	in.Config = restraints.ConfigWithoutPostponedChanges(in.Config, in.State)
 	p := &planner{
 		Draft:        draft.New(in),
 		restraints:   restraints,
@@ -79,10 +79,10 @@ func (p *planner) runPhases(phases []phase) error {
 	}
 	*p.Plan = empty
 	p.Sim = simulation.Begin(p.Cluster)
-	p.Needs, p.Busy = nil, nil
+	p.BackupNeeds, p.BusyNodes = nil, nil
 	p.resetSubplanners()
 	for _, n := range lacking {
-		p.Unmet(p.hosts.HelperUnmet(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
+		p.AddUnmetGoal(p.hosts.MissingHelperGoal(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func (p *planner) nodesMissingHelper() (nodes []*cluster.Node) {
 			continue
 		}
 		for _, name := range append([]string{s.Node}, s.With...) {
-			if n := p.Cluster.Membership.Node(name); p.hosts.IsUnrelayed(n) {
+			if n := p.Cluster.Membership.Node(name); p.hosts.LacksHelperForBecome(n) {
 				nodes = lists.AppendNew(nodes, n)
 			}
 		}
@@ -116,14 +116,14 @@ func (p *planner) addHazardsAndSummary() {
 	p.markFollowUps()
 	p.backups.AnnounceFollowUpBackups()
 	p.setExpiry()
-	p.Plan.Fingerprint = fingerprint(p.Cluster, p.Plan, p.Needs)
+	p.Plan.Fingerprint = fingerprint(p.Cluster, p.Plan, p.BackupNeeds)
 	p.hazards()
-	p.recovery.OtherSwarmHazard()
+	p.recovery.WarnOfBackupBySwarmCopy()
 	p.findAway()
 	p.findBackupGaps()
 	p.findWorkloadProblems()
 	p.backups.Protection.RecordSettingChanges()
-	p.Plan.Summary = p.withTargetsPrefix(p.summary(p.Wanted())) + p.finder.TimeMeaning() +
+	p.Plan.Summary = p.withTargetsPrefix(p.summary(p.TargetedBackupNeeds())) + p.finder.ResolvedTimeSummary() +
 		p.backups.Protection.ReducedProtectionSummary()
 }
 
@@ -138,7 +138,7 @@ func (p *planner) simulateSteps() error {
 }
 
 func (p *planner) planCutOver() {
-	p.moves.CutOver()
+	p.moves.PlanCutOver()
 	p.findWorkloadProblems()
 	p.backups.Protection.RecordSettingChanges()
 	p.Plan.Fingerprint = fingerprint(p.Cluster, &Plan{}, nil)
@@ -149,7 +149,7 @@ func (p *planner) planCutOver() {
 // backups are waiting for the leader.
 func (p *planner) moveLeaderGoalFirst() {
 	list := p.Plan.Unmet
-	lost := slices.IndexFunc(list, func(u Unmet) bool { return u.About == p.GoalLeader() })
+	lost := slices.IndexFunc(list, func(u Unmet) bool { return u.About == p.LeaderGoal() })
 	if lost > 0 && !slices.ContainsFunc(list[:lost], func(u Unmet) bool { return u.About.Aspect != cluster.Stored }) {
 		p.Plan.Unmet = slices.Concat(list[lost:lost+1], list[:lost], list[lost+1:])
 	}

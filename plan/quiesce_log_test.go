@@ -12,7 +12,7 @@ import (
 )
 
 func TestQuiesceLosesNoSQLiteLog(t *testing.T) {
-	const cause = "quiesce would lose the writes in /app/app.db-wal of the container notes.1 on m3. " + state.LoneSQLiteRemedy
+	const cause = "quiesce would lose the writes in /app/app.db-wal of the container notes.1 on m3. " + state.SQLiteFileMountRemedy
 	for _, c := range []struct {
 		log, onError            string
 		isStopped, isBackupMade bool

@@ -53,22 +53,22 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if len(parts) > 0 && p.Plan.Recovery == nil && !p.Plan.Creates() {
 		parts = append(parts, p.kept())
 	}
-	others := p.Plan.Unmet[:len(p.Plan.Unmet)-len(p.shape.Differs)]
+	others := p.Plan.Unmet[:len(p.Plan.Unmet)-len(p.shape.RemainingDifferences)]
 	if n := len(others); n > 0 {
-		parts = append(parts, fmt.Sprintf("%s not reached (%s)", words.Count(n, "goal", "goals"), strings.Join(draft.CodesOf(others), ", ")))
+		parts = append(parts, fmt.Sprintf("%s not reached (%s)", words.Count(n, "goal", "goals"), strings.Join(draft.DistinctCodes(others), ", ")))
 	}
-	if n := len(p.shape.Differs); n > 0 {
-		parts = append(parts, fmt.Sprintf("%s from the configuration (%s)", words.Count(n, "difference", "differences"), strings.Join(draft.CodesOf(p.shape.Differs), ", ")))
+	if n := len(p.shape.RemainingDifferences); n > 0 {
+		parts = append(parts, fmt.Sprintf("%s from the configuration (%s)", words.Count(n, "difference", "differences"), strings.Join(draft.DistinctCodes(p.shape.RemainingDifferences), ", ")))
 	}
 	switch {
 	case len(parts) > 0:
 		return strings.Join(parts, "; ")
 	case p.In.Prune:
 		return "no backup is to be deleted"
-	case p.restores.AllThere != "" && len(document.Tasks(p.Plan.Hazards, document.TaskMissing)) > 0:
+	case p.restores.NothingToDoSummary != "" && len(document.Tasks(p.Plan.Hazards, document.TaskMissing)) > 0:
 		return "no step can restore what differs from the backup"
-	case p.restores.AllThere != "":
-		return "nothing to do: " + p.restores.AllThere
+	case p.restores.NothingToDoSummary != "":
+		return "nothing to do: " + p.restores.NothingToDoSummary
 	}
 	text := "no backup is declared"
 	if len(needs) > 0 {

@@ -18,7 +18,7 @@ func (p *planner) findWorkloadProblems() {
 	if !isOwnCommand {
 		return
 	}
-	for _, f := range health.Worst(lists.Filter(p.Findings(), document.IsTrouble)) {
+	for _, f := range health.SortBySeverity(lists.Filter(p.HealthFindings(), document.IsTrouble)) {
 		t := document.TroubleOf(f)
 		t.HasCrashed = f.Node == "" && p.hasCrashOrUnfinishedUpdate(f)
 		if t.Fails && p.mayResolveProblem(f) {
@@ -26,20 +26,20 @@ func (p *planner) findWorkloadProblems() {
 		}
 		p.Plan.Troubles = append(p.Plan.Troubles, t)
 	}
-	if p.World != nil {
+	if p.ForecastWorld != nil {
 		p.forecastFinalCheck()
 	}
 }
 
 // forecastFinalCheck adds to the plan the problems that the check after the last step is expected to find.
 func (p *planner) forecastFinalCheck() {
-	p.Plan.Applications = p.World.WithMissingShares(p.Plan.Applications)
+	p.Plan.Applications = p.ForecastWorld.WithMissingShares(p.Plan.Applications)
 	if p.Plan.Recovery != nil || slices.ContainsFunc(p.Plan.Steps, Step.BringsObjects) {
-		p.Plan.Applications = p.World.Ending(p.Plan, p.restores.DefinitionIn)
+		p.Plan.Applications = p.ForecastWorld.ForecastsAfterHealthCheck(p.Plan, p.restores.ServiceInBackup)
 	}
-	if problem := p.World.RecordProblem(p.Plan); problem != nil &&
+	if problem := p.ForecastWorld.StateRecordProblem(p.Plan); problem != nil &&
 		!slices.ContainsFunc(p.Plan.Unmet, Unmet.IsUnusableRecord) {
-		p.Unmet(*problem)
+		p.AddUnmetGoal(*problem)
 	}
 }
 
@@ -80,7 +80,7 @@ func (p *planner) mayResolveProblem(f health.Finding) bool {
 		if slices.ContainsFunc(p.Plan.Applications, isRestored) {
 			return true
 		}
-		return !slices.ContainsFunc(f.Data, func(id string) bool { return !state.NamedBy(p.Plan.GivenUp, id) })
+		return !slices.ContainsFunc(f.Data, func(id string) bool { return !state.AnyPatternMatches(p.Plan.GivenUp, id) })
 	}
 	isStarted := func(s Step) bool {
 		if s.GivesScaleBack() && slices.Contains(s.Data.Services, f.Name) {
@@ -115,18 +115,18 @@ func (p *planner) findGivenUpData() {
 	given := p.Plan.GivenUp
 	if p.Plan.Recovery != nil {
 		excluded := slices.Clone(p.In.Exclude)
-		atHome := p.World.DataAtHome(p.Plan)
+		atHome := p.ForecastWorld.DataStillOnHomeNodes(p.Plan)
 		for _, f := range p.Plan.Applications {
-			isExcluded := state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+f.Application) ||
-				state.NamedBy(p.In.Exclude, "service."+f.Name)
+			isExcluded := state.AnyPatternMatches(p.In.Exclude, selection.ApplicationPrefix+f.Application) ||
+				state.AnyPatternMatches(p.In.Exclude, "service."+f.Name)
 			if f.Outcome == document.WithoutData {
 				excluded = append(excluded, lists.Filter(f.Data, func(id string) bool {
-					return isExcluded || state.NamedBy(p.In.Exclude, id)
+					return isExcluded || state.AnyPatternMatches(p.In.Exclude, id)
 				})...)
 			}
 		}
 		given = append(given, lists.Filter(excluded, func(name string) bool {
-			return !slices.ContainsFunc(atHome, func(id string) bool { return state.NamedBy([]string{name}, id) })
+			return !slices.ContainsFunc(atHome, func(id string) bool { return state.AnyPatternMatches([]string{name}, id) })
 		})...)
 	}
 	p.Plan.GivenUp = lists.Set(given)

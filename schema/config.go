@@ -23,17 +23,17 @@ type Config struct {
 
 // Node finds a node by its name; nil if there is none.
 func (c *Config) Node(name string) *Node {
-	return lists.Pointer(c.Nodes, func(n *Node) bool { return n.Name == name })
+	return lists.FindPointer(c.Nodes, func(n *Node) bool { return n.Name == name })
 }
 
 // Repository finds a repository by its name; nil if there is none.
 func (c *Config) Repository(name string) *Repository {
-	return lists.Pointer(c.Repositories, func(r *Repository) bool { return r.Name == name })
+	return lists.FindPointer(c.Repositories, func(r *Repository) bool { return r.Name == name })
 }
 
 // Backup finds a backup by its name; nil if there is none.
 func (c *Config) Backup(name string) *Backup {
-	return lists.Pointer(c.Backups, func(b *Backup) bool { return b.Name == name })
+	return lists.FindPointer(c.Backups, func(b *Backup) bool { return b.Name == name })
 }
 
 // File is one file that the configuration was made from.

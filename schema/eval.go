@@ -100,7 +100,7 @@ func (l *loader) resolve(t hcl.Traversal, sc scope, vars, locals map[string]cty.
 }
 
 func (l *loader) rootRemedy(root string, at hcl.Range) string {
-	switch n := words.Nearest(root, []string{"var", "local", "each"}); {
+	switch n := words.NearestName(root, []string{"var", "local", "each"}); {
 	case l.variables[root] != nil:
 		return fmt.Sprintf("Write var.%s for the variable, or %q for a string.", root, root)
 	case l.localDefs[root] != nil:
@@ -168,7 +168,7 @@ func (l *loader) resolveEach(name string, at hcl.Range, sc scope) bool {
 
 // suggestOr is suggest where something is near, else otherwise.
 func (l *loader) suggestOr(name string, known []string, otherwise string) string {
-	if words.Nearest(name, known) != "" {
+	if words.NearestName(name, known) != "" {
 		return suggest(name, known)
 	}
 	return otherwise

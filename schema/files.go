@@ -105,13 +105,13 @@ func (l *loader) readOne(name, path string) (parsedFile, bool) {
 		return parsedFile{}, false
 	}
 	// One text has one meaning and one digest, whichever editor or checkout has saved it.
-	if at := invalidUTF8(savedtext.Plain(data)); at >= 0 {
+	if at := invalidUTF8(savedtext.ToUTF8(data)); at >= 0 {
 		l.src[name] = data
 		l.spoil(name)
 		l.notUTF8(name, data, at)
 		return parsedFile{}, false
 	}
-	data = savedtext.Lines(data)
+	data = savedtext.ToUTF8WithUnixNewlines(data)
 	l.src[name] = data
 	l.files = append(l.files, File{Name: name, Bytes: data})
 	return parsedFile{name: name, body: l.parse(name, data)}, true
@@ -230,7 +230,7 @@ func (l *loader) readText(path string) (string, error) {
 	if err != nil {
 		return "", readError{path, err}
 	}
-	if data = savedtext.Lines(data); invalidUTF8(data) >= 0 {
+	if data = savedtext.ToUTF8WithUnixNewlines(data); invalidUTF8(data) >= 0 {
 		return "", errors.New(path + notText)
 	}
 	l.found(full, data)

@@ -38,7 +38,7 @@ const MaxFile = maxFile
 // with a syntax error is refused; name is what the diagnostics call the file.
 func Format(name string, src []byte) ([]byte, diag.Diagnostics) {
 	l := newLoader(Options{})
-	src = savedtext.Lines(src)
+	src = savedtext.ToUTF8WithUnixNewlines(src)
 	l.src[name] = src
 	l.hidden[name] = MayHoldSecrets(name)
 	if len(src) > maxFile {

@@ -129,7 +129,7 @@ func (c *Config) withNodeReferencesRenamed(names map[string]string) *Config {
 // that can't be carried out.
 func (l *loader) checkMoves() {
 	findNode := func(name string) *declared {
-		return lists.Pointer(l.nodes, func(o *declared) bool { return o.Name == name })
+		return lists.FindPointer(l.nodes, func(o *declared) bool { return o.Name == name })
 	}
 	isIncoming := func(d *declared) bool {
 		return slices.ContainsFunc(d.Replaces, func(name string) bool { return findNode(name) != nil })

@@ -51,7 +51,7 @@ func (l *loader) meantFor(name string) string {
 		return name[:mistypedConfig.FindStringIndex(lower)[0]] + configSuffix
 	case nearConfig.MatchString(lower):
 		data, err := readRegular(os.Stat, openPlain, filepath.Join(l.dir, name), maxFile)
-		if err == nil && ourBlock.Match(savedtext.Plain(data)) {
+		if err == nil && ourBlock.Match(savedtext.ToUTF8(data)) {
 			stem, _, _ := strings.Cut(name, ".")
 			return stem + configSuffix
 		}

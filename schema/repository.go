@@ -125,7 +125,7 @@ func (l *loader) checkRecipient(s string, at hcl.Range) {
 // unexpanded tells of a path with a part that only a shell replaces, and whether it is refused: a ~ is. With
 // another one the first release made backups, and they go on.
 func (l *loader) unexpanded(at hcl.Range, path, remedy string) (refused bool) {
-	part := words.Unexpanded(path)
+	part := words.UnexpandedShellSyntax(path)
 	if part == "" {
 		return false
 	}

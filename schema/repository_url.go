@@ -9,7 +9,7 @@ import (
 )
 
 // Location returns the repository's URL in a form that is equal for two blocks that store in the same place.
-func (r *Repository) Location() string { return repourl.Location(r.URL) }
+func (r *Repository) Location() string { return repourl.CanonicalLocation(r.URL) }
 
 // checkURL finds what is wrong with a repository's URL without looking at what it names.
 func (l *loader) checkURL(f field[string]) {

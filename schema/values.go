@@ -62,7 +62,7 @@ func inputList(o Options) []Input {
 // textValue makes a value of a text that came by a flag or the environment: as
 // it is where the type is a simple one, else as an expression.
 func (l *loader) textValue(v *variable, text, from string) func() {
-	text = string(savedtext.Lines([]byte(text))) // a form in a browser ends lines as Windows does
+	text = string(savedtext.ToUTF8WithUnixNewlines([]byte(text))) // a form in a browser ends lines as Windows does
 	return func() {
 		l.src[from] = []byte(text)
 		l.hidden[from] = v.sensitive

@@ -42,7 +42,7 @@ func (w *World) placed(a *App, nodes []state.SwarmNode) *host {
 	var first *host
 	for _, h := range w.hosts {
 		at := slices.IndexFunc(nodes, func(n state.SwarmNode) bool { return n.ID == h.nodeID && n.Ready() })
-		if at < 0 || len(placement.Unfulfilled(&nodes[at], a.constraints())) > 0 {
+		if at < 0 || len(placement.UnsatisfiedConstraints(&nodes[at], a.constraints())) > 0 {
 			continue
 		}
 		if w.Images != nil && !nodes[at].TakesTasks() {
@@ -106,7 +106,7 @@ func (w *World) seenStorage(h *host) *state.Storage {
 	}
 	for _, tag := range slices.Sorted(slices.Values(w.Images[h.name])) {
 		image := state.LocalImage{ID: imageID(tag), Tags: []string{tag}, Bytes: 4096}
-		if state.IsPinned(tag) {
+		if state.IsPinnedImage(tag) {
 			image.Tags, image.Digests = nil, image.Tags
 		}
 		s.Images = append(s.Images, image)
@@ -132,7 +132,7 @@ func (p *Process) LoadImage(_ context.Context, l ports.ImageLoad, _ func(ports.S
 		if at < 0 {
 			return cmp.Or(w.repos[l.Repository].there(l.Repository), fmt.Errorf("backup %s is not there any more", l.Backup))
 		}
-		tag := state.LocalTag(b.Data[at].Image.Reference)
+		tag := state.LoadedImageTag(b.Data[at].Image.Reference)
 		switch out.Present = slices.Contains(w.Images[h.name], tag); {
 		case out.Present:
 		case w.Damaged == l.Name:

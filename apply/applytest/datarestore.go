@@ -72,7 +72,7 @@ func (p *Place) begin(d ports.DataRestore) *state.HostRestore {
 		return r
 	}
 	p.restores = slices.DeleteFunc(p.restores, func(r state.HostRestore) bool { return r.Phase != state.RestoreDone })
-	p.restores = append(p.restores, state.HostRestore{ID: d.RestoreID + "." + state.SourceKey(d.Kind+"."+d.Name), Cluster: d.Cluster,
+	p.restores = append(p.restores, state.HostRestore{ID: d.RestoreID + "." + state.SourceKeyOnHost(d.Kind+"."+d.Name), Cluster: d.Cluster,
 		Place: "/data/" + d.Name, Phase: state.RestoreBegun, WasEmpty: p.Holds == ""})
 	return p.restore(d)
 }
@@ -265,14 +265,16 @@ func (p *Process) LookData(_ context.Context, d ports.DataRestore) (out ports.Da
 
 // forget removes what a restore has unpacked beside the place.
 func (p *Place) forget(d ports.DataRestore) {
-	p.restores = slices.DeleteFunc(p.restores, func(r state.HostRestore) bool { return r.ID == d.RestoreID+"."+state.SourceKey(d.Kind+"."+d.Name) })
+	p.restores = slices.DeleteFunc(p.restores, func(r state.HostRestore) bool {
+		return r.ID == d.RestoreID+"."+state.SourceKeyOnHost(d.Kind+"."+d.Name)
+	})
 }
 
 // ForgetData removes what is unpacked beside a place.
 func (p *Process) ForgetData(_ context.Context, d ports.DataRestore) (replaced bool, err error) {
 	err = p.atHost("ForgetData", d.Shape, func(*host) error {
 		for key, place := range p.w.Places {
-			if source, isHere := strings.CutPrefix(key, d.Node+" "); isHere && (source == d.Kind+"."+d.Name || state.SourceKey(source) == d.Kind+"."+d.Name) {
+			if source, isHere := strings.CutPrefix(key, d.Node+" "); isHere && (source == d.Kind+"."+d.Name || state.SourceKeyOnHost(source) == d.Kind+"."+d.Name) {
 				if replaced = place.done(d); !replaced {
 					place.forget(d)
 				}

@@ -11,11 +11,11 @@ import (
 
 // These calls go to all nodes at once, so they are no points of the hook.
 
-func serviceHolders(services []string) []state.Holder {
-	return lists.Map(services, func(name string) state.Holder { return state.Holder{Service: name} })
+func serviceHolders(services []string) []state.HolderOwner {
+	return lists.Map(services, func(name string) state.HolderOwner { return state.HolderOwner{Service: name} })
 }
 
-func (p *Process) addHolders(node string, owners ...state.Holder) error {
+func (p *Process) addHolders(node string, owners ...state.HolderOwner) error {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	p.w.holders[node] = lists.AppendNew(p.w.holders[node], owners...)
@@ -30,8 +30,8 @@ func (p *Process) HoldImages(_ context.Context, node string, services []string) 
 // HeldImages is ports.ImageHolders'.
 func (p *Process) HeldImages(ctx context.Context, node string) ([]string, error) {
 	owners, err := p.ListHolders(ctx, node)
-	owners = lists.Filter(owners, func(h state.Holder) bool { return h.Service != "" })
-	return lists.Map(owners, func(h state.Holder) string { return h.Service }), err
+	owners = lists.Filter(owners, func(h state.HolderOwner) bool { return h.Service != "" })
+	return lists.Map(owners, func(h state.HolderOwner) string { return h.Service }), err
 }
 
 // ReleaseImages is ports.ImageHolders'.
@@ -45,16 +45,16 @@ func (p *Process) StartHolders(_ context.Context, node string, h ports.Hold) err
 }
 
 // ListHolders is ports.Holders'.
-func (p *Process) ListHolders(_ context.Context, node string) ([]state.Holder, error) {
+func (p *Process) ListHolders(_ context.Context, node string) ([]state.HolderOwner, error) {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	return slices.Clone(p.w.holders[node]), nil
 }
 
 // ReleaseHolders is ports.Holders'.
-func (p *Process) ReleaseHolders(_ context.Context, node string, owners []state.Holder) error {
+func (p *Process) ReleaseHolders(_ context.Context, node string, owners []state.HolderOwner) error {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
-	p.w.holders[node] = slices.DeleteFunc(p.w.holders[node], func(h state.Holder) bool { return slices.Contains(owners, h) })
+	p.w.holders[node] = slices.DeleteFunc(p.w.holders[node], func(h state.HolderOwner) bool { return slices.Contains(owners, h) })
 	return nil
 }

@@ -14,10 +14,10 @@ type Holders interface {
 	// engine.
 	StartHolders(ctx context.Context, node string, h Hold) error
 	// ListHolders returns the services and restores that have a holder on a node.
-	ListHolders(ctx context.Context, node string) ([]state.Holder, error)
+	ListHolders(ctx context.Context, node string) ([]state.HolderOwner, error)
 	// ReleaseHolders removes the given owners' holder containers from a node. The holder of a StoppedContainer stays
 	// while that container exists and is stopped.
-	ReleaseHolders(ctx context.Context, node string, owners []state.Holder) error
+	ReleaseHolders(ctx context.Context, node string, owners []state.HolderOwner) error
 }
 
 // Hold lists the volumes and images that a restore protects from a prune. No volume is created or changed for it.
@@ -37,6 +37,6 @@ type Hold struct {
 }
 
 // Owner returns the restore or stopped workload to which the holder containers for h belong.
-func (h Hold) Owner() state.Holder {
-	return state.Holder{Restore: h.Restore, StoppedService: h.StoppedService, StoppedContainer: h.StoppedContainer}
+func (h Hold) Owner() state.HolderOwner {
+	return state.HolderOwner{Restore: h.Restore, StoppedService: h.StoppedService, StoppedContainer: h.StoppedContainer}
 }

@@ -87,7 +87,7 @@ func checkPaths(cmd *cobra.Command) error {
 			}
 		}
 		for _, value := range values {
-			if words.Unexpanded(value) != "" {
+			if words.UnexpandedShellSyntax(value) != "" {
 				wrong = unexpanded(f.Name, value)
 			}
 			writesToStdout := cmd.Name() == "files" || cmd.Name() == "dump"
@@ -104,7 +104,7 @@ func checkPaths(cmd *cobra.Command) error {
 // unexpanded says what to type so that the shell expands a path.
 func unexpanded(flag, path string) error {
 	d := diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("Your shell did not expand the path of -%s", flag)}
-	if name := words.Unexpanded(path); name != "~" {
+	if name := words.UnexpandedShellSyntax(path); name != "~" {
 		d.Detail = fmt.Sprintf("%q would contain a file or directory with the name %q. Nothing was done.", path, name)
 		d.Remedy = fmt.Sprintf("remove the single quotes, or use double quotes: -%s \"%s\"", flag, path)
 		return d

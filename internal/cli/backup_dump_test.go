@@ -48,7 +48,7 @@ func withDatabases(t *testing.T) {
 		check(err)
 		b.Stored = append(b.Stored, o)
 		b.Data = append(b.Data, state.BackupData{Kind: state.DataVolume, Name: volume, Node: "m1", Object: o.Name,
-			Databases: []state.Database{{Kind: kind, Name: service, Method: state.UsualMethod(kind), Image: "sha256:1", Directory: "."}}})
+			Databases: []state.Database{{Kind: kind, Name: service, Method: state.DefaultCopyMethod(kind), Image: "sha256:1", Directory: "."}}})
 	}
 	add("cache", database.Redis, "shop_cache", "dump.rdb=keys", "temp-7.rdb=half")
 	add("queue", database.Valkey, "shop_queue", "dump.rdb=old", "appendonly.aof=new")

@@ -120,7 +120,7 @@ func (c *ciCluster) Plan(ctx context.Context, request ci.Request, reviewed revie
 		}
 		p, digest := saved.Plan, saved.Digest
 		c.approval = operation.ApplyOptions{Digest: digest, Approve: opts.Approve}
-		effects := review.Of(p)
+		effects := review.EffectsOf(p)
 		page := planning.NewReview(p, digest, "FILE", a.Chdir)
 		for _, accepted := range saved.Acceptances { // listed, so that the review does not approve a later loss
 			effects.Losses = append(effects.Losses, "accepts that "+accepted.Clause)

@@ -36,7 +36,7 @@ backups are ignored too, as long as verify_key is set.`,
 				return err
 			}
 			if asJSON {
-				return terminal.WriteLines(a.Out, struct {
+				return terminal.WriteJSONLines(a.Out, struct {
 					VerifyKey string `json:"verify_key"`
 					SignKey   string `json:"sign_key"`
 				}{public, out})

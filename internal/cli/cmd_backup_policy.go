@@ -55,7 +55,7 @@ Exit status: 0 if the text was printed; 1 after an error.`,
 			prefix := strings.TrimPrefix(strings.Trim(u.Path, "/")+"/", "/")
 			text := bucketpolicy.Policy(u.Host, prefix, principal, readers...)
 			if expiry {
-				text = bucketpolicy.Expiry(prefix)
+				text = bucketpolicy.LifecycleRuleJSON(prefix)
 			}
 			_, err := fmt.Fprint(a.Out, text)
 			return err

@@ -46,7 +46,7 @@ The job needs the file known_hosts beside the configuration, and these secrets:
 			if err := oneOf("approval", approval, "review", "merge"); err != nil {
 				return err
 			}
-			ctx, stop := terminal.Interruptible(cmd.Context())
+			ctx, stop := terminal.CancelOnInterrupt(cmd.Context())
 			defer stop()
 			// A runner closes the log of a cancelled job, whose result still has to be reported.
 			closedLog := make(chan os.Signal, 1)
@@ -86,7 +86,7 @@ func (a *app) runCI(ctx context.Context, cluster *ciCluster, validateOnly bool) 
 	if _, err := privatedir.Sweep(); err != nil {
 		_, _ = fmt.Fprintf(a.Err, "Warning: The keys left behind by a killed job could not be removed: %v\n", err)
 	}
-	job, err := forge.Detect(a.Getenv)
+	job, err := forge.DetectJob(a.Getenv)
 	switch {
 	case validateOnly:
 		return ci.Validate(ctx, cluster).Err()

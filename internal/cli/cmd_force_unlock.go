@@ -37,7 +37,7 @@ a terminal, it asks for confirmation.`,
 					return err
 				}
 			}
-			ctx, stop := terminal.Interruptible(cmd.Context()) // an interrupt ends the question, and the program
+			ctx, stop := terminal.CancelOnInterrupt(cmd.Context()) // an interrupt ends the question, and the program
 			defer stop()
 			return a.operations.ForceUnlock(ctx, number)
 		},

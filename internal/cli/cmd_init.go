@@ -103,7 +103,7 @@ the command again to add the keys of new hosts, or with -ci-archive to replace r
 }
 
 func (a *app) init(cmd *cobra.Command, f initFlags) error {
-	ctx, stop := terminal.Interruptible(cmd.Context())
+	ctx, stop := terminal.CancelOnInterrupt(cmd.Context())
 	defer stop()
 	if hasConfiguration := roomFor(f.out) != nil; hasConfiguration && (f.ci != "" || f.ciArchive != "") {
 		return a.initPipelineOnly(ctx, cmd, f)
@@ -159,7 +159,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 		if err != nil {
 			return err
 		}
-		used = status.Used(made.Config, st, a.Now())
+		used = status.UnprotectedSources(made.Config, st, a.Now())
 	}
 	if newKey != "" {
 		if err := writeNewKey(f.newIdentity, newKey); err != nil {
@@ -250,7 +250,7 @@ func (f *initFlags) judge() error {
 	}
 	var list []string
 	for _, r := range f.recipients {
-		r = strings.TrimSpace(string(savedtext.Plain([]byte(r))))
+		r = strings.TrimSpace(string(savedtext.ToUTF8([]byte(r))))
 		if !slices.ContainsFunc(list, func(other string) bool { return recipients.Key(other) == recipients.Key(r) }) {
 			list = append(list, r)
 		}
@@ -343,7 +343,7 @@ func (a *app) saidInit(ctx context.Context, made initialize.Adopted, in initiali
 		terminal.WideScreen(a.Out).FirstSources(used)
 		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, oneTimeSetupAdvice(made.Config, managers)...)
 		if used != nil {
-			if d := status.FirstDownloads(made.Config, used); d.IsNotable() {
+			if d := status.EstimateInitialDownloads(made.Config, used); d.IsNotable() {
 				notes = append(notes, d.String())
 			}
 		}

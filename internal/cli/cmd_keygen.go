@@ -40,7 +40,7 @@ Signing backups needs another key: requeen backup keygen`,
 				return err
 			}
 			if asJSON {
-				return terminal.WriteLines(a.Out, struct {
+				return terminal.WriteJSONLines(a.Out, struct {
 					Recipient string `json:"recipient"`
 					Identity  string `json:"identity"`
 				}{recipient, out})

@@ -73,7 +73,7 @@ func (a *app) addNodes(ctx context.Context, names []string, address string) erro
 // buildNodeFiles observes the nodes that are to be added, and returns a configuration file with a node block for each.
 // target is the parsed value of -ssh, and is the zero value without that flag.
 func (a *app) buildNodeFiles(ctx context.Context, names []string, target schema.Target) (files []schedule.NodeFile, err error) {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	declared, undeclared, err := a.schedule.UndeclaredNodes(ctx)
 	if err != nil {
@@ -123,7 +123,7 @@ func (a *app) selectUndeclaredNodes(
 			chosen = append(chosen, n)
 		case len(names) == 0:
 			_, _ = fmt.Fprintf(a.Err, "%s is down, so it is not added. If it is gone for good: docker node rm %s\n",
-				terminal.ShownText(n.Hostname), n.ID)
+				terminal.PrintableText(n.Hostname), n.ID)
 		}
 	}
 	for _, name := range names {
@@ -152,7 +152,7 @@ func (a *app) selectUndeclaredNodes(
 func (a *app) buildNodeBlock(
 	ctx context.Context, cfg *schema.Config, n state.SwarmNode, target schema.Target,
 ) (initialize.Adopted, error) {
-	name, login := initialize.Name(cfg, n), initialize.Login(cfg, n)
+	name, login := initialize.UnusedNodeName(cfg, n), initialize.GuessConnection(cfg, n)
 	if target.Host != "" {
 		login.SSH, login.Become = target, ""
 	}
@@ -170,7 +170,7 @@ func (a *app) buildNodeBlock(
 		return initialize.Adopted{}, err
 	}
 	h, retry := st.Host(placeholderNodeName), login
-	retry.SSH.Port = initialize.OtherPort(cfg, n)
+	retry.SSH.Port = initialize.FallbackSSHPort(cfg, n)
 	if target.Host == "" && h.Looked != state.Present && retry.SSH != login.SSH {
 		if st, retry, err = a.observeWithSudoFallback(ctx, cfg.Cluster.Name, retry); err != nil {
 			return initialize.Adopted{}, err
@@ -186,6 +186,6 @@ func (a *app) buildNodeBlock(
 	if initialize.NodeID(h) != n.ID {
 		return refuse("", login.SSH.String()+" is a different machine from node "+n.ID, "")
 	}
-	made := initialize.Node(name, n, *h, login)
+	made := initialize.SingleNodeConfig(name, n, *h, login)
 	return made, made.Diagnostics.Err()
 }

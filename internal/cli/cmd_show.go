@@ -85,7 +85,7 @@ func (a *app) show(format, file, howToApply string) error {
 	case formatHTML:
 		return planning.NewReview(p, digest, file, a.Chdir).HTML(a.Out)
 	}
-	a.Reasons = planning.NewReview(p, digest, file, a.Chdir).Reasons()
+	a.RetentionReasonsCommand = planning.NewReview(p, digest, file, a.Chdir).Reasons()
 	a.Screen(a.Out).Plan(p, digest)
 	return nil
 }
@@ -98,5 +98,5 @@ func oneOf(flag, value string, known ...string) error {
 		}
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not a valid value for -%s", value, flag),
-		Remedy: words.OneOf(value, known)}
+		Remedy: words.SuggestOneOf(value, known)}
 }

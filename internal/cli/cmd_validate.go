@@ -36,11 +36,11 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, ds := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: a.Environ(), WarnMissing: true})
 			if cfg != nil {
-				ds = append(ds, notify.CheckNotify(cfg, diag.Error)...)
+				ds = append(ds, notify.ValidateURLs(cfg, diag.Error)...)
 			}
 			var found []backup.RepositoryCheck
 			if look && !ds.HasErrors() {
-				ctx, stop := terminal.Interruptible(cmd.Context())
+				ctx, stop := terminal.CancelOnInterrupt(cmd.Context())
 				defer stop()
 				found = a.backups.CheckRepositories(ctx, cfg)
 				for i, r := range found {

@@ -117,7 +117,7 @@ func (a *app) reportResult(err error) int {
 	case errors.Is(err, apply.ErrInterrupted):
 		a.Noticef("%v", err)
 	default:
-		terminal.ScreenOf(a.Err).Diagnostics(terminal.Explain(err))
+		terminal.ScreenOf(a.Err).Diagnostics(terminal.ErrorDiagnostics(err))
 	}
 	a.summary.Print(a.Workspace)
 	return operation.ExitStatus(err)
@@ -249,7 +249,7 @@ func (a *app) writeErrorAsJSON(err error) error {
 	if errors.As(err, new(terminal.ExitStatus)) || errors.Is(err, apply.ErrInterrupted) {
 		return err
 	}
-	if failed := terminal.WriteLines(a.Out, view.DiagnosticLines(terminal.Explain(err), a.Now())...); failed != nil {
+	if failed := terminal.WriteJSONLines(a.Out, view.DiagnosticLines(terminal.ErrorDiagnostics(err), a.Now())...); failed != nil {
 		return errors.Join(err, failed)
 	}
 	return err

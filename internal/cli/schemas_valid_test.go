@@ -69,7 +69,7 @@ func valid(t *testing.T, s *jsonschema.Schema, what string, document []byte) {
 func validLines(t *testing.T, s *jsonschema.Schema, what string, lines ...any) {
 	t.Helper()
 	var out bytes.Buffer
-	if err := terminal.WriteLines(&out, lines...); err != nil {
+	if err := terminal.WriteJSONLines(&out, lines...); err != nil {
 		t.Fatal(err)
 	}
 	for line := range bytes.Lines(out.Bytes()) {
@@ -270,7 +270,7 @@ func TestSchemasHaveEveryField(t *testing.T) {
 	diff := view.BackupDiff{}
 	fill(words, reflect.ValueOf(&diff).Elem())
 	var line bytes.Buffer
-	if err := terminal.WriteLines(&line, diff); err != nil {
+	if err := terminal.WriteJSONLines(&line, diff); err != nil {
 		t.Fatal(err)
 	}
 	valid(t, compiled(t, schemas.BackupDiff), "backup diff", line.Bytes())
@@ -296,7 +296,7 @@ func TestSchemasRefuse(t *testing.T) {
 		t.Fatal(err)
 	}
 	var lines bytes.Buffer
-	if err := terminal.WriteLines(&lines, view.PlanLines(due.plan, "sha256:0")...); err != nil {
+	if err := terminal.WriteJSONLines(&lines, view.PlanLines(due.plan, "sha256:0")...); err != nil {
 		t.Fatal(err)
 	}
 	summary := lines.String()[strings.LastIndex(strings.TrimSpace(lines.String()), "\n")+1:]

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// NeedsLogin reports whether a node has to accept the SSH key of a backup block's schedule. b may be nil.
-func NeedsLogin(b *schema.Backup, n schema.Node) bool {
+// NeedsScheduleKey reports whether a node has to accept the SSH key of a backup block's schedule. b may be nil.
+func NeedsScheduleKey(b *schema.Backup, n schema.Node) bool {
 	if b == nil || b.Schedule == nil || !b.Schedule.Authorize {
 		return false
 	}
@@ -20,9 +20,9 @@ func NeedsLogin(b *schema.Backup, n schema.Node) bool {
 	return n.Role == schema.RoleManager || b.Applications != nil || slices.ContainsFunc(b.Data, mayBeThere)
 }
 
-// LoginLack returns why the scheduled runs on the host on can't log in to node, or "" if they can. Both hosts must have
+// ScheduleLoginProblem returns why the scheduled runs on the host on can't log in to node, or "" if they can. Both hosts must have
 // been observed.
-func LoginLack(cluster, backup string, on, node *state.Host) string {
+func ScheduleLoginProblem(cluster, backup string, on, node *state.Host) string {
 	key, grant := on.Access.Key(cluster, backup), node.Access.Grant(cluster, backup)
 	route := key.Route(node.Name)
 	switch {
@@ -30,7 +30,7 @@ func LoginLack(cluster, backup string, on, node *state.Host) string {
 		return "the schedule's key is not in authorized_keys yet"
 	case grant.Line == "":
 		return "the key was deleted from authorized_keys"
-	case key == nil || grant.Line != state.AuthorizedLine(cluster, backup, on.Address, key.Public):
+	case key == nil || grant.Line != state.AuthorizedKeysLine(cluster, backup, on.Address, key.Public):
 		return "the entry in authorized_keys has a different key or address"
 	case route == nil || route.User != grant.User:
 		return "no login with the key has worked yet"

@@ -38,7 +38,7 @@ func (d *AnonymousDatabase) Remedy() string {
 	}
 	return fmt.Sprintf("Dump the database, mount a named volume at %s, and load the dump. "+
 		"If none of its data needs a backup, give the service the label %s=false",
-		d.Server.Directory, state.BackupLabel)
+		d.Server.Directory, state.BackupOptOutLabel)
 }
 
 // AnonymousDatabaseOf returns a database that the service keeps in an anonymous volume, or nil. Caches and

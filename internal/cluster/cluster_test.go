@@ -56,7 +56,7 @@ func TestWhoLeadsAndWhoIsTold(t *testing.T) {
 func TestUnfulfilled(t *testing.T) {
 	n := &state.SwarmNode{ID: "id-m1", Hostname: "m1", Role: schema.RoleManager, Labels: map[string]string{"disk": "ssd"}}
 	constraints := []string{"node.hostname == M1", "node.id!=id-m1", "node.role==worker", "node.labels.disk==ssd", "node.labels.rack!=a", "node.platform.os==linux", "engine.labels.gpu==yes"}
-	if d := cmp.Diff([]string{"node.id!=id-m1", "node.role==worker"}, placement.Unfulfilled(n, constraints)); d != "" {
+	if d := cmp.Diff([]string{"node.id!=id-m1", "node.role==worker"}, placement.UnsatisfiedConstraints(n, constraints)); d != "" {
 		t.Error(d)
 	}
 }

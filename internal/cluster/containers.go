@@ -26,7 +26,7 @@ func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.Bac
 			if !o.IsStandalone() || o.Excluded || !isSettled {
 				continue
 			}
-			if applications.TakesContainer(block.Applications, o.Name, n.Declared.Name) {
+			if applications.IncludesContainer(block.Applications, o.Name, n.Declared.Name) {
 				list = append(list, state.BackupContainer{
 					Name: o.Name, Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID),
 					Origin: o.Origin, Application: o.Application(), Image: imageReference(o, n, newest), Mounts: o.Mounts,
@@ -37,7 +37,7 @@ func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.Bac
 		}
 	}
 	list = slices.DeleteFunc(list, func(o state.BackupContainer) bool {
-		return !state.Includes(block.Included(), o.Application)
+		return !state.IncludesApplication(block.Included(), o.Application)
 	})
 	if newest == nil {
 		return list
@@ -49,7 +49,7 @@ func (ss *Sources) StandaloneContainersOf(block schema.Backup) (list []state.Bac
 			continue
 		}
 		staysListed := isUnchecked || isContainerBeingRestored(ss.Observed, held.ID())
-		if staysListed && applications.TakesContainer(block.Applications, held.Name, held.Node) {
+		if staysListed && applications.IncludesContainer(block.Applications, held.Name, held.Node) {
 			held.Missing = true
 			list = append(list, held)
 		}

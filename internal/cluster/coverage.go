@@ -50,7 +50,7 @@ func (due *DueBackups) coverageOf(n *Need, now time.Time) []Coverage {
 	}
 	selector := due.history.Selector(n.Places, now).ForSources()
 	newest := func(holds func(*state.Backup, string) bool, id string) (*state.Backup, *state.Repository) {
-		best := selector.Likeliest(func(b *state.Backup) bool { return holds(b, id) && m.Sound(b) })
+		best := selector.NewestOnLikeliestBranch(func(b *state.Backup) bool { return holds(b, id) && m.Sound(b) })
 		if best == nil {
 			return nil, nil
 		}
@@ -79,7 +79,7 @@ func (due *DueBackups) coverageOf(n *Need, now time.Time) []Coverage {
 func (due *DueBackups) NewestSoundBackup(n *Need, now time.Time, has func(*state.Backup) bool) *state.Backup {
 	m := due.MeasureFor(n.Block.Name, now)
 	selector := due.history.Selector(n.Places, now).WithPartial()
-	if best := selector.Likeliest(func(b *state.Backup) bool { return has(b) && m.Sound(b) }); best != nil {
+	if best := selector.NewestOnLikeliestBranch(func(b *state.Backup) bool { return has(b) && m.Sound(b) }); best != nil {
 		return best.Backup
 	}
 	return nil
@@ -106,7 +106,7 @@ func (ss *Sources) describeMisplacedService(d *Source) string {
 	for _, name := range d.Quiesce {
 		s := ss.Observed.Swarm.Service(name)
 		switch {
-		case s == nil || !state.AnySourceMatches(s.Volumes, d.Volume) || len(s.RunsOn) == 0:
+		case s == nil || !state.AnyMountSourceMatches(s.Volumes, d.Volume) || len(s.RunsOn) == 0:
 			continue
 		case slices.Contains(s.RunsOn, n.NodeID()):
 			return ""

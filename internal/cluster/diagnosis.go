@@ -24,26 +24,26 @@ const (
 	FixByHand                  // requeen has no repair, and does not try again
 )
 
-// Origin is the part of a host or swarm that causes an engine's failure. It decides which recovery strategy fixes the
+// FailureOrigin is the part of a host or swarm that causes an engine's failure. It decides which recovery strategy fixes the
 // failure.
-type Origin int
+type FailureOrigin int
 
 // These are the origins.
 const (
-	OfHost      Origin = iota // anything outside the swarm directory, or an unknown cause
-	OfDirectory               // the swarm directory, which a forced cluster and a restore replace
-	OfObjects                 // the swarm's objects, which only a restore replaces
+	CausedByHost           FailureOrigin = iota // anything outside the swarm directory, or an unknown cause
+	CausedBySwarmDirectory                      // the swarm directory, which a forced cluster and a restore replace
+	CausedBySwarmObjects                        // the swarm's objects, which only a restore replaces
 )
 
 // Diagnosis describes why a Docker engine's last attempt to start has failed. It is zero if no attempt has failed.
 type Diagnosis struct {
-	Words   string // the engine's error message
-	Crashed bool   // the engine's process ended; otherwise it still runs, but without its swarm
-	Repair  Repair
-	Origin  Origin
+	EngineError string // the engine's error message
+	Crashed     bool   // the engine's process ended; otherwise it still runs, but without its swarm
+	Repair      Repair
+	Origin      FailureOrigin
 	// These fields are set for SetAsideFile: the damaged file's path, a description of its content, and of what
 	// is lost without it, which is "" if nothing is lost.
-	File, Holds, Loss string
+	File, FileContent, LostWithFile string
 }
 
 // knownCause describes a known reason why an engine fails to start. It applies if the error message contains one of
@@ -52,7 +52,7 @@ type knownCause struct {
 	errorPhrases, stackFrames []string
 	isConfirmed               func(h *state.Host, words string) bool // nil if no evidence is needed
 	repair                    Repair
-	origin                    Origin
+	origin                    FailureOrigin
 	// These fields are set for SetAsideFile, as in Diagnosis. file is relative to the data root of Docker.
 	file, fileContent, lostWithFile string
 }
@@ -61,16 +61,16 @@ type knownCause struct {
 var knownCauses = []knownCause{
 	// A host can come up with a wrong clock, before it has its address, or with a full disk.
 	{errorPhrases: []string{"not valid before", "not valid after"}, isConfirmed: isClockCorrectNow,
-		repair: StartAgain, origin: OfDirectory},
+		repair: StartAgain, origin: CausedBySwarmDirectory},
 	{errorPhrases: []string{"cannot assign requested address"}, isConfirmed: hasListenAddressNow, repair: StartAgain},
 	{errorPhrases: []string{"WAL error cannot be repaired"}, isConfirmed: canRepairLog, repair: StartAgain,
-		origin: OfDirectory},
+		origin: CausedBySwarmDirectory},
 
 	// Swarmkit reports the first two for a damaged log, and etcd the others for a log that ends too early.
 	{errorPhrases: []string{
 		"irreparable WAL error", "WAL error cannot be repaired", "is out of range [lastIndex(", "Was the raft log corrupted",
-	}, repair: ReplaceLog, origin: OfDirectory},
-	{errorPhrases: []string{"state.commit "}, isConfirmed: isIndexOutOfRangeError, repair: ReplaceLog, origin: OfDirectory},
+	}, repair: ReplaceLog, origin: CausedBySwarmDirectory},
+	{errorPhrases: []string{"state.commit "}, isConfirmed: isIndexOutOfRangeError, repair: ReplaceLog, origin: CausedBySwarmDirectory},
 
 	{errorPhrases: []string{"no space left on device"}, isConfirmed: hasFreeSpaceNow, repair: StartAgain},
 	{errorPhrases: []string{"no space left on device"}, repair: FixByHand},
@@ -92,17 +92,17 @@ var knownCauses = []knownCause{
 		repair:      SetAsideFile, file: "buildkit", fileContent: "the build cache",
 		lostWithFile: "The build cache and the history of builds are lost. Images are kept"},
 	{stackFrames: []string{"swarmkit/node.", "swarmkit/v2/node.", "swarmkit/agent.", "swarmkit/v2/agent."},
-		isConfirmed: isBoltCorruption, repair: SetAsideFile, origin: OfDirectory, file: tasksFile,
+		isConfirmed: isBoltCorruption, repair: SetAsideFile, origin: CausedBySwarmDirectory, file: tasksFile,
 		fileContent: tasksFileContent},
-	{errorPhrases: boltCorruptionErrors, isConfirmed: hasEngineFailed, repair: SetAsideFile, origin: OfDirectory,
+	{errorPhrases: boltCorruptionErrors, isConfirmed: hasEngineFailed, repair: SetAsideFile, origin: CausedBySwarmDirectory,
 		file: tasksFile, fileContent: tasksFileContent},
 
 	{errorPhrases: []string{"live-restore"}, repair: FixByHand},
 	{stackFrames: []string{"/manager/orchestrator", "/manager/scheduler", "/manager/allocator"},
-		repair: FixByHand, origin: OfObjects},
+		repair: FixByHand, origin: CausedBySwarmObjects},
 	{errorPhrases: []string{"cluster component", "swarm component"},
 		stackFrames: []string{"/swarmkit/", "/daemon/cluster", "/raft"},
-		repair:      FixByHand, origin: OfDirectory},
+		repair:      FixByHand, origin: CausedBySwarmDirectory},
 }
 
 const (
@@ -139,7 +139,7 @@ func canRepairLog(h *state.Host, _ string) bool {
 }
 
 func hasFreeSpaceNow(h *state.Host, _ string) bool {
-	return h.SwarmDir.RootTotalBytes > 0 && !LacksRootBytes(h.SwarmDir) && !LacksRootInodes(h.SwarmDir)
+	return h.SwarmDir.RootTotalBytes > 0 && !IsDataRootLowOnSpace(h.SwarmDir) && !IsDataRootLowOnInodes(h.SwarmDir)
 }
 
 func isIndexOutOfRangeError(_ *state.Host, message string) bool {
@@ -156,9 +156,9 @@ func isBoltCorruption(h *state.Host, message string) bool {
 	return len(stack) > 0 && strings.Contains(stack[0], "bbolt")
 }
 
-// Diagnose returns why the last start of a host's Docker engine has failed, and how to repair it. It returns the zero
+// DiagnoseEngine returns why the last start of a host's Docker engine has failed, and how to repair it. It returns the zero
 // value if no start has failed.
-func Diagnose(h *state.Host) Diagnosis {
+func DiagnoseEngine(h *state.Host) Diagnosis {
 	d, stack := Diagnosis{Repair: FixByHand}, ""
 	switch e := h.Engine; {
 	case h.Looked != state.Present:
@@ -166,27 +166,27 @@ func Diagnose(h *state.Host) Diagnosis {
 	case e.Locked() && containsAny(h.Service.LastWords, "failed to start containerd", "failed to dial"):
 		return Diagnosis{} // the engine has reached containerd since
 	case e.Failed():
-		d.Words = cmp.Or(inPlain(e.SwarmError), "no reason given")
+		d.EngineError = cmp.Or(inPlain(e.SwarmError), "no reason given")
 	case h.Service.LastWords != "" && (!h.Service.Runs() || e.Locked()):
-		d.Words, d.Crashed = h.Service.LastWords, true
+		d.EngineError, d.Crashed = h.Service.LastWords, true
 		stack = strings.Join(h.Service.Stack, "\n")
 	default:
 		return Diagnosis{}
 	}
 	applies := func(k knownCause) bool {
-		matches := containsAny(d.Words, k.errorPhrases...) || containsAny(stack, k.stackFrames...)
-		return matches && (k.isConfirmed == nil || k.isConfirmed(h, d.Words))
+		matches := containsAny(d.EngineError, k.errorPhrases...) || containsAny(stack, k.stackFrames...)
+		return matches && (k.isConfirmed == nil || k.isConfirmed(h, d.EngineError))
 	}
 	if at := slices.IndexFunc(knownCauses, applies); at >= 0 {
 		k := knownCauses[at]
-		d.Repair, d.Origin, d.Holds, d.Loss = k.repair, k.origin, k.fileContent, k.lostWithFile
+		d.Repair, d.Origin, d.FileContent, d.LostWithFile = k.repair, k.origin, k.fileContent, k.lostWithFile
 		if k.repair == SetAsideFile {
 			d.File = engineDatabasePath(h, k.file)
 		}
 	}
 	isReplaced := d.Repair == SetAsideFile && d.File == ""
-	if isReplaced || d.NeedsHand() && h.Service.ChangedSince {
-		return Diagnosis{Words: d.Words, Crashed: d.Crashed, Repair: StartAgain, Origin: d.Origin}
+	if isReplaced || d.NeedsManualRepair() && h.Service.ChangedSince {
+		return Diagnosis{EngineError: d.EngineError, Crashed: d.Crashed, Repair: StartAgain, Origin: d.Origin}
 	}
 	return d
 }
@@ -198,22 +198,22 @@ func engineDatabasePath(h *state.Host, file string) string {
 }
 
 // Diagnosis returns why the last start of the node's Docker engine has failed, or the zero value.
-func (n *Node) Diagnosis() Diagnosis { return Diagnose(&n.Host) }
+func (n *Node) Diagnosis() Diagnosis { return DiagnoseEngine(&n.Host) }
 
-// Lasts reports whether another attempt to start the engine would fail in the same way.
-func (d Diagnosis) Lasts() bool { return d.Repair != NoRepair && d.Repair != StartAgain }
+// IsPersistent reports whether another attempt to start the engine would fail in the same way.
+func (d Diagnosis) IsPersistent() bool { return d.Repair != NoRepair && d.Repair != StartAgain }
 
-// NeedsHand reports whether the engine has crashed for a cause that no step repairs.
-func (d Diagnosis) NeedsHand() bool { return d.Crashed && d.Repair == FixByHand }
+// NeedsManualRepair reports whether the engine has crashed for a cause that no step repairs.
+func (d Diagnosis) NeedsManualRepair() bool { return d.Crashed && d.Repair == FixByHand }
 
 // Text returns the engine's error, and the damaged file if there is one, as complete sentences.
 func (d Diagnosis) Text() string {
-	text := fmt.Sprintf("Docker crashed with this error: %q.", d.Words)
+	text := fmt.Sprintf("Docker crashed with this error: %q.", d.EngineError)
 	if !d.Crashed {
-		text = fmt.Sprintf("Docker reports an error: %q.", d.Words)
+		text = fmt.Sprintf("Docker reports an error: %q.", d.EngineError)
 	}
 	if d.Repair == SetAsideFile {
-		text += fmt.Sprintf(" %s is damaged. It holds %s.", d.File, d.Holds)
+		text += fmt.Sprintf(" %s is damaged. It holds %s.", d.File, d.FileContent)
 	}
 	return text
 }
@@ -226,7 +226,7 @@ func (d Diagnosis) Remedy(s state.Service) string {
 	switch {
 	case d.Repair == SetAsideFile:
 		file := words.Argument(d.File)
-		return strings.TrimSpace(words.Sentence(d.Loss) +
+		return strings.TrimSpace(words.Sentence(d.LostWithFile) +
 			fmt.Sprintf(" To set the file aside, run on that host: systemctl stop %s; mv -T --backup=numbered %s %s; %s",
 				strings.TrimSpace(unit+" "+s.Socket), file, words.Argument(d.File+".damaged"), start))
 	case s.Runs():

@@ -23,7 +23,7 @@ func TestACauseThatHasPassedKeepsNoEngineDown(t *testing.T) {
 		"locked after one failed start": {locked("failed to start daemon: failed to dial containerd"), NoRepair},
 		"locked after a panic":          {locked("panic: nil map", "github.com/docker/docker/daemon.(*Daemon).start"), FixByHand},
 	} {
-		if d := Diagnose(&c.host); d.Repair != c.want || d.Origin != OfHost {
+		if d := DiagnoseEngine(&c.host); d.Repair != c.want || d.Origin != CausedByHost {
 			t.Errorf("%s: %+v, want repair %d of the host", name, d, c.want)
 		}
 	}

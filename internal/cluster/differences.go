@@ -43,7 +43,7 @@ func (dr *Drift) Differences() []Unmet {
 	for _, n := range dr.membership.Nodes {
 		switch {
 		case n.Doubt != nil || len(n.Rivals) > 0 && !n.Nameless():
-		case n.AwaitsVote():
+		case n.AwaitsRaftAdmission():
 			list = append(list, dr.closedPortDifference(n))
 		case dr.IsConsideredDead(n):
 			list = append(list, dr.DeadNodeDifference(n))
@@ -172,12 +172,12 @@ func labelDifferences(want, have map[string]string) (text, flags string) {
 			parts = append(parts, fmt.Sprintf("the label %q is missing", k))
 		case v != want[k]:
 			parts = append(parts, fmt.Sprintf("the label %q is %q instead of %q",
-				k, sensitive.Label(k, v), sensitive.Label(k, want[k])))
+				k, sensitive.MaskLabel(k, v), sensitive.MaskLabel(k, want[k])))
 		default:
 			continue
 		}
 		value := want[k]
-		if sensitive.IsLabel(k, value) {
+		if sensitive.IsSecretLabel(k, value) {
 			value = "VALUE" // for whoever types the command to put in
 		}
 		args = append(args, "--label-add "+words.Argument(diag.Hide(k)+"="+value))

@@ -41,7 +41,7 @@ func (ss *Sources) PossibleDatabaseMounts(service string) []state.DataMount {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(a.Mounts), func(m state.DataMount) bool {
-		return m.ReadOnly || m.Type == state.MountBind && !applications.IsData(m.Source, "")
+		return m.ReadOnly || m.Type == state.MountBind && !applications.IsDataPath(m.Source, "")
 	})
 }
 
@@ -73,9 +73,9 @@ func (n *Node) mayHaveMountSource(m state.DataMount, held state.BackupData) bool
 	case m.Shared:
 		return true
 	case s != nil && m.Type == state.MountVolume:
-		return slices.ContainsFunc(s.Volumes, func(v state.LocalVolume) bool { return state.SourceMatches(m.Source, v.Name) })
+		return slices.ContainsFunc(s.Volumes, func(v state.LocalVolume) bool { return state.MountSourceMatches(m.Source, v.Name) })
 	case s != nil && s.Path(m.Source) != nil:
-		return !n.Content(&Source{Kind: state.DataDirectory, Path: m.Source}).IsVacant()
+		return !n.Content(&Source{Kind: state.DataDirectory, Path: m.Source}).IsMissingOrEmpty()
 	}
 	return held.Machine == state.MachineMark(n.Host.MachineID) || n.Host.Storage == nil && n.Host.NodeID() != ""
 }

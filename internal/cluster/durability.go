@@ -36,7 +36,7 @@ func (dur *DurabilityRules) IsDisposable(id string) bool { return dur.Of(id).IsD
 // Of returns whether the loss of a volume or directory matters. The result is the same on all nodes, and needs no
 // working swarm. Disposable data is backed up, but has no data home and raises no alarm.
 func (dur *DurabilityRules) Of(id string) state.Durability {
-	place := PlaceNamed(id)
+	place := SourceFromID(id)
 	if place.Volume == "" && place.Path == "" {
 		return state.Durable
 	}
@@ -47,7 +47,7 @@ func (dur *DurabilityRules) Of(id string) state.Durability {
 		place.Volume, place.Path = block.Volume, block.Path
 	}
 	isNamedBy := func(patterns []string) bool {
-		return place.matchesAnyPattern(patterns) || block.Kind != "" && state.NamedBy(patterns, block.ID())
+		return place.matchesAnyPattern(patterns) || block.Kind != "" && state.AnyPatternMatches(patterns, block.ID())
 	}
 	subject := cmp.Or(place.Volume, place.Path)
 	switch {
@@ -69,9 +69,9 @@ func (dur *DurabilityRules) Of(id string) state.Durability {
 // that it replaces.
 func (s *Source) matchesAnyPattern(patterns []string) bool {
 	id := s.Kind + "." + state.SourceName(cmp.Or(s.Volume, s.Path), "")
-	return state.NamedBy(patterns, id) || slices.ContainsFunc(patterns, func(pattern string) bool {
-		named := PlaceNamed(pattern)
-		return s.isWithin(named.Path) || strings.Contains(named.Volume, ":") && state.FileName(named.Volume) == s.Volume
+	return state.AnyPatternMatches(patterns, id) || slices.ContainsFunc(patterns, func(pattern string) bool {
+		named := SourceFromID(pattern)
+		return s.isWithin(named.Path) || strings.Contains(named.Volume, ":") && state.SafeFileName(named.Volume) == s.Volume
 	})
 }
 
@@ -101,7 +101,7 @@ func (dur *DurabilityRules) isNamedLikeDataStore(place *Source) bool {
 // enclosesDurableMount reports whether an application has durable data below a directory, as on a disk at /mnt/cache.
 func (dur *DurabilityRules) enclosesDurableMount(dir string) bool {
 	return dir != "" && slices.ContainsFunc(dur.stores().mountedPaths, func(inner string) bool {
-		isBelow := len(inner) > len(dir) && state.Within(inner, dir)
+		isBelow := len(inner) > len(dir) && state.IsPathWithin(inner, dir)
 		return isBelow && !dur.IsDisposable(state.DataDirectory+"."+state.SourceName(inner, ""))
 	})
 }
@@ -120,7 +120,7 @@ func (dur *DurabilityRules) IsDisposableCopy(held state.BackupData) bool {
 // service can start on any node.
 func (dur *DurabilityRules) HasOnlyDisposableVolumes(a *state.Application) bool {
 	mounts := lists.Filter(a.Mounts, func(m state.DataMount) bool {
-		return MayHoldData(m) || applications.IsData(m.Directory(), "")
+		return MayHoldData(m) || applications.IsDataPath(m.Directory(), "")
 	})
 	return len(mounts) > 0 && !slices.ContainsFunc(mounts, func(m state.DataMount) bool {
 		return m.Directory() != "" || !dur.IsDisposable(state.DataVolume+"."+state.SourceName(m.Source, ""))
@@ -129,5 +129,5 @@ func (dur *DurabilityRules) HasOnlyDisposableVolumes(a *state.Application) bool 
 
 // UncoveredVolumes returns the IDs of the durable anonymous volumes that can't be backed up.
 func (ss *Sources) UncoveredVolumes() []string {
-	return slices.DeleteFunc(ss.Inventory().Uncovered(), ss.durability.IsDisposable)
+	return slices.DeleteFunc(ss.Inventory().PerTaskVolumeIDs(), ss.durability.IsDisposable)
 }

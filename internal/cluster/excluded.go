@@ -11,7 +11,7 @@ func (ss *Sources) ExcludedPathsOf(block schema.Backup) (list []state.ExcludedPa
 	if block.Applications == nil {
 		return nil
 	}
-	for _, e := range ss.Inventory().ExcludedBy(block) {
+	for _, e := range ss.Inventory().PathsExcludedBy(block) {
 		n := ss.membership.Node(e.Node)
 		e.NodeID, e.Machine = n.NodeID(), state.MachineMark(n.Host.MachineID)
 		list = append(list, e)

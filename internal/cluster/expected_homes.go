@@ -24,7 +24,7 @@ func (dh *DataHomes) LiveNodeNames(b *state.Backup, held state.BackupData, place
 	}
 	home, newest := place.Node, cmp.Or(held.Earlier, b.ID)
 	for _, n := range dh.membership.Nodes {
-		if restore := n.Host.LastRestoreOf(held.ID()); restore > newest && !n.Content(place).IsVacant() {
+		if restore := n.Host.LastRestoreOf(held.ID()); restore > newest && !n.Content(place).IsMissingOrEmpty() {
 			home, newest = n.Declared.Name, restore
 		}
 	}
@@ -35,7 +35,7 @@ func (dh *DataHomes) LiveNodeNames(b *state.Backup, held state.BackupData, place
 func (f *homeFinder) hostsOfPendingCheck(service, id string) (hosts []state.HomeHost) {
 	debts := state.PendingIn(f.Observed.Swarm).Debts
 	for _, v := range lists.Find(debts, func(d state.Debt) bool { return d.Name == service && d.Node == "" }).Volumes {
-		if n := f.membership.Node(v.Node); n != nil && v.Volume == PlaceNamed(id).Volume {
+		if n := f.membership.Node(v.Node); n != nil && v.Volume == SourceFromID(id).Volume {
 			hosts = lists.AppendNew(hosts, homeHostOf(n))
 		}
 	}

@@ -23,5 +23,5 @@ func (dh *DataHomes) WouldLackShare(h Home, n *Node, restored []*Node) bool {
 		service: dh.workloads.Application(h.Service), id: h.ID, assignedHosts: []state.HomeHost{homeHostOf(n)},
 	})
 	isOnNode := func(d state.HomeDirectory) bool { return d.Node == n.Declared.Name }
-	return lists.Find(expected.Faulty, isOnNode).Fault == state.DirectoryNotMounted
+	return lists.Find(expected.FaultyDirectories, isOnNode).Fault == state.DirectoryNotMounted
 }

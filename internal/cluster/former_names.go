@@ -12,12 +12,12 @@ import (
 // FormerNames returns the node IDs and hostnames that the declared hosts have had in the swarm, according to the
 // recorded data homes, all backups and the old entries in the node list. Unlike FormerNodes, it ignores the names of
 // node blocks, which may have passed to other hosts since.
-func (ms *Membership) FormerNames() (list []Former) {
+func (ms *Membership) FormerNames() (list []FormerNode) {
 	seen := map[[2]string]bool{}
 	add := func(id, hostname string, n *Node) {
 		if key := [2]string{id, hostname}; n != nil && id != "" && !seen[key] {
 			seen[key] = true
-			list = append(list, Former{state.BackupNode{Name: n.Declared.Name, NodeID: id, Hostname: hostname}, n})
+			list = append(list, FormerNode{state.BackupNode{Name: n.Declared.Name, NodeID: id, Hostname: hostname}, n})
 		}
 	}
 	for _, h := range recordedHosts(ms.Observed) {
@@ -90,9 +90,9 @@ func (ms *Membership) nodeWithSameHost(h state.HomeHost) *Node {
 
 // IsHostnameAmbiguous reports whether a former hostname is or was that of another host too. A constraint on it may mean
 // either.
-func (ms *Membership) IsHostnameAmbiguous(f Former, formers []Former) bool {
+func (ms *Membership) IsHostnameAmbiguous(f FormerNode, formers []FormerNode) bool {
 	isSame := func(hostname string) bool { return strings.EqualFold(hostname, f.Hostname) }
-	wasUsedByOther := func(o Former) bool { return o.Successor != f.Successor && isSame(o.Hostname) }
+	wasUsedByOther := func(o FormerNode) bool { return o.Successor != f.Successor && isSame(o.Hostname) }
 	return slices.ContainsFunc(formers, wasUsedByOther) ||
 		slices.ContainsFunc(ms.Observed.Swarm.Nodes, func(n state.SwarmNode) bool {
 			owner := ms.NodeByEntryID(n.ID)

@@ -9,9 +9,9 @@ import (
 // sizeEstimateBackupCount is the number of recent backups from which the size of the next one is estimated.
 const sizeEstimateBackupCount = 7
 
-// UsualSize returns the median number of bytes that the block's recent backups have added to a repository, or 0 if that
+// UsualBackupSize returns the median number of bytes that the block's recent backups have added to a repository, or 0 if that
 // is not known. It ignores the oldest incremental backup, whose size does not predict that of later ones.
-func (n *Need) UsualSize(r *state.Repository) int64 {
+func (n *Need) UsualBackupSize(r *state.Repository) int64 {
 	var sizes []int64
 	for i := range r.Backups {
 		b := &r.Backups[i]
@@ -42,5 +42,5 @@ func (n *Need) hasFreeSpaceIn(r *state.Repository) bool {
 		}
 	}
 	wasFull := slices.ContainsFunc(newest.Data, func(d state.BackupData) bool { return d.NoRoomIn == r.Name })
-	return !wasFull && (r.Room == nil || r.Room.FreeBytes >= n.UsualSize(r)+state.ReservedRoom)
+	return !wasFull && (r.Room == nil || r.Room.FreeBytes >= n.UsualBackupSize(r)+state.ReservedRepositoryBytes)
 }

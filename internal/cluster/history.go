@@ -35,7 +35,7 @@ func newBackupHistory(cfg *schema.Config, st *state.State, swarmID string) *Back
 // or nil. It may belong to any backup block, and may be a quick backup.
 func (bh *BackupHistory) NewestSince(since, now time.Time, fits func(*state.Backup) bool) *state.Backup {
 	selector := bh.Selector(bh.ObservedRepositories(), now).WithPartial()
-	found := selector.Likeliest(func(b *state.Backup) bool { return b.TakenAt.After(since) && fits(b) })
+	found := selector.NewestOnLikeliestBranch(func(b *state.Backup) bool { return b.TakenAt.After(since) && fits(b) })
 	if found != nil {
 		return found.Backup
 	}
@@ -124,7 +124,7 @@ func (bh *BackupHistory) Manifests() []state.Backup {
 
 // NewestBackup returns the newest usable backup in the swarm's history that has accepts, or nil.
 func (bh *BackupHistory) NewestBackup(has func(*state.Backup) bool) *state.Backup {
-	if found := bh.newestSelector().Likeliest(has); found != nil {
+	if found := bh.newestSelector().NewestOnLikeliestBranch(has); found != nil {
 		return found.Backup
 	}
 	return nil
@@ -133,9 +133,9 @@ func (bh *BackupHistory) NewestBackup(has func(*state.Backup) bool) *state.Backu
 // NewestCopy returns the newest backed-up copy that counts accepts of the volume or directory with an ID, or of a
 // directory that contains it. It returns nil if there is none.
 func (bh *BackupHistory) NewestCopy(id string, counts func(*state.BackupData) bool) *BackupCopy {
-	place := PlaceNamed(id)
+	place := SourceFromID(id)
 	find := func(b *state.Backup) *state.BackupData {
-		return lists.Pointer(b.Data, func(d *state.BackupData) bool {
+		return lists.FindPointer(b.Data, func(d *state.BackupData) bool {
 			if d.Kind != place.Kind || d.Missing {
 				return false
 			}
@@ -152,7 +152,7 @@ func (bh *BackupHistory) NewestCopy(id string, counts func(*state.BackupData) bo
 // hasSuspectCopy reports whether the newest backed-up copy of a volume or directory is suspect.
 func (bh *BackupHistory) hasSuspectCopy(id string) bool {
 	newest := bh.NewestCopy(id, func(held *state.BackupData) bool { return !held.IsLeftBehind })
-	return newest != nil && newest.Held.IsSuspect()
+	return newest != nil && newest.Data.IsSuspect()
 }
 
 // isBackedUpBefore reports whether the newest good backup of a source was taken before a time. It is false for the zero
@@ -191,7 +191,7 @@ func (bh *BackupHistory) unlistedRepository() string {
 
 // newestBackupEntry returns the entry that the newest backups have for a source on a node, or the zero value.
 func (bh *BackupHistory) newestBackupEntry(id, node string) state.BackupData {
-	for _, held := range applications.NewestData(bh.Declared.Cluster.Name, bh.Observed.OwnRepositories()) {
+	for _, held := range applications.NewestBackupSources(bh.Declared.Cluster.Name, bh.Observed.OwnRepositories()) {
 		if held.ID() == id && held.Node == node {
 			return held
 		}

@@ -83,10 +83,10 @@ func contentOfCopy(cfg *schema.Config, id string, held *BackupCopy) (state.Lasti
 	if held == nil {
 		return state.Lasting{}, nil
 	}
-	measured, instances := held.Held.Lasting, held.Held.Instances
-	if inner, isInner := strings.CutPrefix(PlaceNamed(id).Path, volumeOrPathOf(cfg, held.Held)+"/"); isInner {
-		measured = lists.Find(held.Held.Owned, func(o state.OwnedPath) bool { return o.Path == inner }).Lasting
-		instances = lists.Filter(instances, func(i state.Instance) bool { return state.Within(i.Directory, "./"+inner) })
+	measured, instances := held.Data.Lasting, held.Data.Instances
+	if inner, isInner := strings.CutPrefix(SourceFromID(id).Path, volumeOrPathOf(cfg, held.Data)+"/"); isInner {
+		measured = lists.Find(held.Data.Owned, func(o state.OwnedPath) bool { return o.Path == inner }).Lasting
+		instances = lists.Filter(instances, func(i state.Instance) bool { return state.IsPathWithin(i.Directory, "./"+inner) })
 	}
 	if measured == nil {
 		return state.Lasting{}, nil
@@ -133,7 +133,7 @@ func (f *homeFinder) compareWithBackups(d serviceData, n *Node, isRestored bool)
 	files, baseline := &state.DirectoryFiles{}, f.history.BaselineCopy(d.id, n)
 	if directory := n.Host.Storage.Directory(d.id); directory != nil {
 		files = directory.Files
-	} else if n.Content(PlaceNamed(d.id)) != ContentMissing {
+	} else if n.Content(SourceFromID(d.id)) != ContentMissing {
 		return binding.Comparison{}
 	}
 	c := binding.Comparison{
@@ -141,19 +141,19 @@ func (f *homeFinder) compareWithBackups(d serviceData, n *Node, isRestored bool)
 		HadNoBackedUpFiles: backsUpFilesOf(f.Declared, d.service),
 		AreBackupsUnlisted: f.history.unlistedRepository() != "" && f.history.NewestCopy(d.id, isGoodCopy) == nil,
 	}
-	isOfFormerDirectory := baseline != nil && baseline.Held.TakenAt.Before(n.directoryCreatedAt(d.id))
+	isOfFormerDirectory := baseline != nil && baseline.Data.TakenAt.Before(n.directoryCreatedAt(d.id))
 	if isOfFormerDirectory {
-		c.HadNoBackedUpFiles = baseline.Held.Empty()
+		c.HadNoBackedUpFiles = baseline.Data.Empty()
 	}
 	isLocal := func(held *state.BackupData) bool { return isGoodCopy(held) && !held.Shared }
 	c.HasFilesOfHome = n.networkShareOf(d.id) != "" &&
 		f.history.hasBackedUpFiles(d.id, files, f.history.NewestCopy(d.id, isLocal)) == state.Present
 	isOfNode := func(held *state.BackupData) bool { return isGoodCopy(held) && held.Node == n.Declared.Name }
 	if newest := f.history.NewestCopy(d.id, isOfNode); newest != nil {
-		c.BackedUpAt = newest.Held.TakenAt
+		c.BackedUpAt = newest.Data.TakenAt
 		c.IsBackedUp = f.history.hasBackedUpFiles(d.id, files, newest) == state.Present
 	} else if isRestored && baseline != nil {
-		c.BackedUpAt = baseline.Held.TakenAt
+		c.BackedUpAt = baseline.Data.TakenAt
 	}
 	return c
 }

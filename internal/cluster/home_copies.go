@@ -22,10 +22,10 @@ type OldCopy struct {
 func (loc *Locator) OldCopies() (list []OldCopy) {
 	for _, h := range loc.homes.All() {
 		homes, misplaced := loc.homes.homeAndMisplacedHosts(h.ID)
-		if len(homes) == 0 || len(misplaced)+len(h.Left) > 0 {
+		if len(homes) == 0 || len(misplaced)+len(h.ConflictingCopies) > 0 {
 			continue
 		}
-		place := PlaceNamed(h.ID)
+		place := SourceFromID(h.ID)
 		for _, n := range loc.membership.Nodes {
 			isListed := slices.ContainsFunc(list, func(o OldCopy) bool { return o.ID == h.ID && o.Node == n })
 			if isListed || !n.hasLocalFiles(h.ID) {
@@ -41,7 +41,7 @@ func (loc *Locator) OldCopies() (list []OldCopy) {
 
 // hasLocalFiles reports whether the node is seen to have files in a volume or directory on its own disks.
 func (n *Node) hasLocalFiles(id string) bool {
-	place := PlaceNamed(id)
+	place := SourceFromID(id)
 	if n.Host.Storage == nil || n.Content(place) != ContentData {
 		return false
 	}
@@ -56,7 +56,7 @@ func (dh *DataHomes) currentCopiesIn(d *Source) (list []state.MovedCopy) {
 		return nil
 	}
 	for _, h := range dh.All() {
-		place := PlaceNamed(h.ID)
+		place := SourceFromID(h.ID)
 		isInSource := place.isWithin(d.Volume) || place.isWithin(d.Path)
 		isFile := state.ObservedPathKind(n.Host.Storage, place.Path) == state.PathFile
 		if !isInSource || isFile {
@@ -94,7 +94,7 @@ func (mr *MoveResolver) ReasonToKeepOldCopy(m *state.Move, old state.MovedCopy) 
 // running or standalone container, of a service whose data home is the node, or of a declared source.
 func (loc *Locator) isPlaceInUse(n *Node, place *Source) bool {
 	overlaps := func(volume, path string) bool {
-		isAround := path != "" && place.isWithin(path) && applications.IsData(path, "")
+		isAround := path != "" && place.isWithin(path) && applications.IsDataPath(path, "")
 		return place.Volume != "" && place.Volume == volume || place.encloses(path) || isAround
 	}
 	isMounted := slices.ContainsFunc(n.Host.Storage.Containers, func(o state.LocalContainer) bool {
@@ -102,7 +102,7 @@ func (loc *Locator) isPlaceInUse(n *Node, place *Source) bool {
 		return (o.Running || o.IsStandalone()) && slices.ContainsFunc(o.Mounts, isOverlapping)
 	})
 	isOtherHome := slices.ContainsFunc(loc.homes.All(), func(h Home) bool {
-		other := PlaceNamed(h.ID)
+		other := SourceFromID(h.ID)
 		return overlaps(other.Volume, other.Path) && loc.membership.isOneOfHosts(n, slices.Concat(h.Hosts, h.Spares))
 	})
 	isDeclared := func(d *Source) bool { return !d.Found && d.Node == n.Declared.Name && overlaps(d.Volume, d.Path) }
@@ -112,12 +112,12 @@ func (loc *Locator) isPlaceInUse(n *Node, place *Source) bool {
 // inventoryHomes converts the data homes of the existing services to the input of package applications.
 func (dh *DataHomes) inventoryHomes() (list []applications.Home) {
 	for _, h := range lists.Filter(dh.All(), func(h Home) bool { return dh.workloads.Application(h.Service) != nil }) {
-		place := PlaceNamed(h.ID)
+		place := SourceFromID(h.ID)
 		for _, host := range slices.Concat(h.Hosts, h.Spares) {
 			isGone := dh.membership.NodeOfHost(host) == nil &&
 				(dh.membership.isHostGone(host) || dh.membership.Node(host.Name) != nil)
 			list = append(list, applications.Home{
-				Service: h.Service, Kind: place.Kind, Subject: state.SourceSubject(place.Name), Node: host.Name, IsGone: isGone,
+				Service: h.Service, Kind: place.Kind, Subject: state.SourceVolumeOrPath(place.Name), Node: host.Name, IsHostLost: isGone,
 			})
 		}
 	}
@@ -136,7 +136,7 @@ func (dh *DataHomes) IsNewlyAccepted(d *Source) bool {
 			return false
 		}
 		isHere := dh.membership.isOneOfHosts(n, h.Hosts)
-		if place := PlaceNamed(h.ID); !isHere || !place.isWithin(d.Volume) && !place.isWithin(d.Path) {
+		if place := SourceFromID(h.ID); !isHere || !place.isWithin(d.Volume) && !place.isWithin(d.Path) {
 			return false
 		}
 		newest := dh.history.newestGoodBackup(d)
@@ -145,8 +145,8 @@ func (dh *DataHomes) IsNewlyAccepted(d *Source) bool {
 	})
 }
 
-// IsLeftBehind reports whether a source is an old copy of a service's data, on a node that is not the data home.
-func (s *Source) IsLeftBehind() bool { return s.inventoryEntry.IsLeftBehind }
+// IsOldCopy reports whether a source is an old copy of a service's data, on a node that is not the data home.
+func (s *Source) IsOldCopy() bool { return s.inventoryEntry.IsLeftBehind }
 
 // describeMovedHome returns a sentence if a declared source is an old copy, because its service's data has moved to
 // another node. It returns "" otherwise.

@@ -21,24 +21,24 @@ type serviceData struct {
 	isPerNode                   bool     // each node has its own copy, unless the data is on a share
 }
 
-// PlaceNamed returns a Source for an ID such as volume.pgdata. It has the volume or path that the ID names, but no
+// SourceFromID returns a Source for an ID such as volume.pgdata. It has the volume or path that the ID names, but no
 // node.
-func PlaceNamed(id string) *Source {
+func SourceFromID(id string) *Source {
 	kind, name, _ := strings.Cut(id, ".")
-	return newDiscoveredSource(kind, name, state.SourceSubject(name), "")
+	return newDiscoveredSource(kind, name, state.SourceVolumeOrPath(name), "")
 }
 
 // isMountedBy reports whether a service mounts exactly this volume or directory.
 func (s *Source) isMountedBy(a *state.Application) bool {
 	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
-		return m.Kind() == s.Kind && state.SourceMatches(m.Source, cmp.Or(s.Volume, s.Path))
+		return m.Kind() == s.Kind && state.MountSourceMatches(m.Source, cmp.Or(s.Volume, s.Path))
 	})
 }
 
 // MayHoldData reports whether a mount may hold node-local data that a service could lose. A read-only bind mount does
 // not, because the swarm starts no task on a node that lacks the path.
 func MayHoldData(m state.DataMount) bool {
-	isOfHost := m.Directory() != "" && !applications.IsData(m.Directory(), "")
+	isOfHost := m.Directory() != "" && !applications.IsDataPath(m.Directory(), "")
 	isOnlyRead := m.Type == state.MountBind && m.ReadOnly
 	return !m.Shared && !isOfHost && !isOnlyRead
 }
@@ -57,7 +57,7 @@ func (f *homeFinder) dataOf(a *state.Application) (list []serviceData) {
 			}
 			d.isPerNode = a.Mode == state.ModeGlobal && !placement.SelectsNodes(a.Constraints)
 			for _, t := range a.Tasks {
-				if state.FillTask(m.Source, state.PlannedTask{Slot: t.Slot}, "") == subject {
+				if state.ExpandTaskTemplate(m.Source, state.PlannedTask{Slot: t.Slot}, "") == subject {
 					f.addTask(&d, t)
 				}
 			}
@@ -78,7 +78,7 @@ func hasFinishedUsingData(st *state.State, a *state.Application, id string) bool
 		return o.Finished || isIdle && !slices.ContainsFunc(st.Swarm.Homes, isRecorded)
 	}
 	return isDone(a) && slices.ContainsFunc(st.Swarm.Applications, func(o state.Application) bool {
-		return !isDone(&o) && !o.IsJob() && PlaceNamed(id).isMountedBy(&o)
+		return !isDone(&o) && !o.IsJob() && SourceFromID(id).isMountedBy(&o)
 	})
 }
 
@@ -88,14 +88,14 @@ func (f *homeFinder) volumesOrPathsOf(a *state.Application, m state.DataMount) (
 	switch {
 	case !state.IsTemplate(m.Source):
 		return []string{m.Source}
-	case a.Mode == state.ModeGlobal || state.IsTemplate(state.FillTask(m.Source, state.PlannedTask{Slot: 1}, "")):
+	case a.Mode == state.ModeGlobal || state.IsTemplate(state.ExpandTaskTemplate(m.Source, state.PlannedTask{Slot: 1}, "")):
 		return nil
 	}
 	subjects = lists.Map(a.Tasks, func(t state.PlannedTask) string {
-		return state.FillTask(m.Source, state.PlannedTask{Slot: t.Slot}, "")
+		return state.ExpandTaskTemplate(m.Source, state.PlannedTask{Slot: t.Slot}, "")
 	})
 	for _, h := range f.recorded.OfService(a.Name) {
-		subjects = append(subjects, state.SourceSubject(PlaceNamed(h.ID).Name))
+		subjects = append(subjects, state.SourceVolumeOrPath(SourceFromID(h.ID).Name))
 	}
 	for _, n := range f.membership.Nodes {
 		if n.Host.Storage == nil {
@@ -104,7 +104,7 @@ func (f *homeFinder) volumesOrPathsOf(a *state.Application, m state.DataMount) (
 		volumes := n.Host.Storage.Volumes
 		subjects = append(subjects, lists.Map(volumes, func(v state.LocalVolume) string { return v.Name })...)
 	}
-	return lists.Set(lists.Filter(subjects, func(subject string) bool { return state.SourceMatches(m.Source, subject) }))
+	return lists.Set(lists.Filter(subjects, func(subject string) bool { return state.MountSourceMatches(m.Source, subject) }))
 }
 
 func (f *homeFinder) addTask(d *serviceData, t state.PlannedTask) {
@@ -124,12 +124,12 @@ func (f *homeFinder) addTask(d *serviceData, t state.PlannedTask) {
 // isOnSharedStorage reports whether a node is seen to keep a volume or directory somewhere other than on its own disks.
 // n may be nil.
 func (f *homeFinder) isOnSharedStorage(d serviceData, n *Node) bool {
-	return n != nil && n.Host.Storage != nil && !IsOnOwnDisk(n.Host.Storage, PlaceNamed(d.id))
+	return n != nil && n.Host.Storage != nil && !IsOnOwnDisk(n.Host.Storage, SourceFromID(d.id))
 }
 
 // isExcluded reports whether a host's copy of a volume or directory is excluded from the backups on purpose.
 func (f *homeFinder) isExcluded(d serviceData, host state.HomeHost) bool {
-	place := PlaceNamed(d.id)
+	place := SourceFromID(d.id)
 	place.Node = host.Name
 	var storage *state.Storage
 	if n := f.membership.NodeOfHost(host); n != nil {
@@ -142,7 +142,7 @@ func (f *homeFinder) isExcluded(d serviceData, host state.HomeHost) bool {
 // instead.
 func backsUpFilesOf(cfg *schema.Config, a *state.Application) bool {
 	finds := func(b schema.Backup) bool {
-		return b.Applications != nil && state.Includes(b.Included(), cmp.Or(a.Stack, a.Name))
+		return b.Applications != nil && state.IncludesApplication(b.Included(), cmp.Or(a.Stack, a.Name))
 	}
 	isDump := func(d schema.Data) bool { return d.Dump != nil && d.Dump.Service == a.Name }
 	return slices.ContainsFunc(cfg.Backups, finds) && !slices.ContainsFunc(declaredData(cfg), isDump)
@@ -153,7 +153,7 @@ func backsUpFilesOf(cfg *schema.Config, a *state.Application) bool {
 func IsOnOwnDisk(storage *state.Storage, place *Source) bool {
 	path := storage.Path(place.Path)
 	if v := storage.Volume(place.Volume); v != nil {
-		if v.Shared || v.Type == "tmpfs" || v.Device != "" && !applications.IsData(v.Device, "") {
+		if v.Shared || v.Type == "tmpfs" || v.Device != "" && !applications.IsDataPath(v.Device, "") {
 			return false
 		}
 		path = storage.Path(v.Device)
@@ -167,17 +167,17 @@ func IsOnOwnDisk(storage *state.Storage, place *Source) bool {
 func IsExcludedFromBackups(cfg *schema.Config, a *state.Application, place *Source, storage *state.Storage) bool {
 	subject := cmp.Or(place.Volume, place.Path)
 	source := applications.Source{
-		Kind: place.Kind, Name: state.SourceName(subject, ""), Subject: subject, Node: place.Node, Labelled: a.Excluded,
+		Kind: place.Kind, Name: state.SourceName(subject, ""), Subject: subject, Node: place.Node, IsExcludedByLabel: a.Excluded,
 	}
 	if storage != nil && storage.Volume(subject) != nil {
-		source.Labelled = source.Labelled || storage.Volume(subject).Excluded
+		source.IsExcludedByLabel = source.IsExcludedByLabel || storage.Volume(subject).Excluded
 	}
-	isExcluded := source.Labelled
+	isExcluded := source.IsExcludedByLabel
 	rules := applications.Find(applications.Input{Config: cfg})
 	for _, b := range cfg.Backups {
-		isLeftOut := b.Applications != nil && rules.IsLeftOut(source, b.Applications)
+		isLeftOut := b.Applications != nil && rules.IsExcluded(source, b.Applications)
 		isDumped := slices.ContainsFunc(b.Data, func(d schema.Data) bool { return d.Dump != nil && d.Dump.Service == a.Name })
-		if isDumped || source.DeclaredIn(b) != nil || b.TakesAllApplications() && !isLeftOut {
+		if isDumped || source.DeclaringBlock(b) != nil || b.TakesAllApplications() && !isLeftOut {
 			return false
 		}
 		isExcluded = isExcluded || isLeftOut

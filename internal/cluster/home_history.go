@@ -15,19 +15,19 @@ import (
 // BackupCopy is the copy of a volume or directory in a backup.
 type BackupCopy struct {
 	Backup *state.Backup
-	Held   *state.BackupData
+	Data   *state.BackupData
 }
 
 // isWithin reports whether the source is the volume or directory that subject names, or is below that directory.
 func (s *Source) isWithin(subject string) bool {
-	return subject != "" && (s.Volume == subject || s.Path != "" && state.Within(s.Path, subject))
+	return subject != "" && (s.Volume == subject || s.Path != "" && state.IsPathWithin(s.Path, subject))
 }
 
 // volumeOrPathOf returns the volume name or the path of a source in a backup. For a declared source it comes from the
 // configuration, and is "" if the block no longer exists.
 func volumeOrPathOf(cfg *schema.Config, d *state.BackupData) string {
 	if d.Found {
-		return state.SourceSubject(d.Name)
+		return state.SourceVolumeOrPath(d.Name)
 	}
 	block := lists.Find(declaredData(cfg), func(o schema.Data) bool { return o.ID() == d.ID() })
 	return cmp.Or(block.Volume, block.Path)
@@ -47,7 +47,7 @@ func (f *homeFinder) recordedHomeOf(d serviceData) *Home {
 	if own := f.recorded.Of(d.service.Name, d.id); own != nil {
 		return own
 	}
-	return lists.Pointer(f.recorded, isOfRemoved)
+	return lists.FindPointer(f.recorded, isOfRemoved)
 }
 
 // initialLocation returns the location of data that has no recorded home. It relies on the backups first, then on a
@@ -58,8 +58,8 @@ func (f *homeFinder) initialLocation(d serviceData, restores []binding.Restore) 
 		origin.LastRestoreID = r.ID
 	}
 	if held := f.backedUpCopyOfHome(d); held != nil {
-		node := lists.Find(held.Backup.Nodes, func(n state.BackupNode) bool { return n.NodeID == held.Held.NodeID })
-		hosts = []state.HomeHost{{Name: held.Held.Node, NodeID: held.Held.NodeID, Machine: held.Held.Machine,
+		node := lists.Find(held.Backup.Nodes, func(n state.BackupNode) bool { return n.NodeID == held.Data.NodeID })
+		hosts = []state.HomeHost{{Name: held.Data.Node, NodeID: held.Data.NodeID, Machine: held.Data.Machine,
 			Hostname: node.Hostname, Address: node.Setup.Address}}
 		origin.LastRestoreID = held.Backup.TakenAt.UTC().Format(state.IDTime)
 		origin.LastBackupBeforeRecovery = f.lastBackupBeforeRecovery(d)
@@ -70,9 +70,9 @@ func (f *homeFinder) initialLocation(d serviceData, restores []binding.Restore) 
 		origin.Copies = append(origin.Copies, binding.Copy{Host: host})
 	}
 	newest := f.history.NewestCopy(d.id, isGoodCopy)
-	if newest != nil && newest.Held.Layout != nil && newest.Held.Layout.Server != "" {
-		share := state.DirectoryIdentity{Share: newest.Held.Layout.Server}
-		for _, name := range newest.Held.Layout.Nodes {
+	if newest != nil && newest.Data.Layout != nil && newest.Data.Layout.Server != "" {
+		share := state.DirectoryIdentity{Share: newest.Data.Layout.Server}
+		for _, name := range newest.Data.Layout.Nodes {
 			origin.Copies = append(origin.Copies, binding.Copy{Host: state.HomeHost{Name: name}, Directory: share})
 		}
 	}
@@ -84,7 +84,7 @@ func (f *homeFinder) initialLocation(d serviceData, restores []binding.Restore) 
 func (f *homeFinder) taskHostsWithData(d serviceData) []state.HomeHost {
 	isUnconfirmed := func(host state.HomeHost) bool {
 		n := f.membership.NodeOfHost(host)
-		return n == nil || n.Host.Storage == nil || n.Content(PlaceNamed(d.id)) == ContentMissing
+		return n == nil || n.Host.Storage == nil || n.Content(SourceFromID(d.id)) == ContentMissing
 	}
 	switch {
 	case len(d.assignedHosts) == 0:
@@ -121,7 +121,7 @@ func (f *homeFinder) backedUpCopyOfHome(d serviceData) *BackupCopy {
 	if held == nil || hasSeveralCopies || d.service.Mode == state.ModeGlobal {
 		return nil
 	}
-	if plain := held.Backup.Source(held.Held.Kind + "." + strings.Split(held.Held.Name, "@")[0]); plain != held.Held {
+	if plain := held.Backup.Source(held.Data.Kind + "." + strings.Split(held.Data.Name, "@")[0]); plain != held.Data {
 		// If the copy with the plain name is suspect, the service had moved away from the good copy.
 		if plain == nil || plain.Missing || !plain.IsSuspect() {
 			return nil
@@ -133,7 +133,7 @@ func (f *homeFinder) backedUpCopyOfHome(d serviceData) *BackupCopy {
 	if held == nil {
 		return nil
 	}
-	data := held.Held
+	data := held.Data
 	isOfOthers := data.Application != "" && data.Application != application &&
 		!slices.Contains(data.OtherApplications, application)
 	isUsedThere := slices.ContainsFunc(f.Observed.Swarm.Applications, func(o state.Application) bool {
@@ -141,7 +141,7 @@ func (f *homeFinder) backedUpCopyOfHome(d serviceData) *BackupCopy {
 		if o.Name == d.service.Name || !isThere || len(d.runningHosts) == 0 {
 			return false
 		}
-		return o.MountsVolume(PlaceNamed(d.id).Volume) || o.UsesPath(PlaceNamed(d.id).Path)
+		return o.MountsVolume(SourceFromID(d.id).Volume) || o.UsesPath(SourceFromID(d.id).Path)
 	})
 	wasCarried := len(d.runningHosts) == 1 && f.Observed.Swarm.Move.HasCarried(data.ID(), data.Node, d.runningHosts[0].Name)
 	switch {
@@ -154,7 +154,7 @@ func (f *homeFinder) backedUpCopyOfHome(d serviceData) *BackupCopy {
 // hostsWithDataOfIdleService returns the hosts that hold the data of a service without tasks: the hosts that ran it
 // last, or else the only host that has the volume.
 func (f *homeFinder) hostsWithDataOfIdleService(d serviceData) []state.HomeHost {
-	place := PlaceNamed(d.id)
+	place := SourceFromID(d.id)
 	holders := lists.Filter(f.membership.Nodes, func(n *Node) bool {
 		return n.Host.Storage != nil && n.Content(place) == ContentData && !n.HasNoCopy(d.id)
 	})

@@ -48,7 +48,7 @@ func (f *homeFinder) currentHost(id string, host state.HomeHost) state.HomeHost 
 	if entry := f.membership.EntryByID(host.NodeID); entry != nil && !entry.Down() {
 		return f.hostWithID(entry.ID)
 	}
-	if n := f.nodeOnSameMachine(host); n != nil && !n.Content(PlaceNamed(id)).IsVacant() {
+	if n := f.nodeOnSameMachine(host); n != nil && !n.Content(SourceFromID(id)).IsMissingOrEmpty() {
 		now := homeHostOf(n)
 		now.NodeID = cmp.Or(now.NodeID, host.NodeID)
 		return now
@@ -134,7 +134,7 @@ func (ms *Membership) isHostGone(host state.HomeHost) bool {
 
 // HasNoCopy reports whether the node is seen to have no files in a volume or directory.
 func (n *Node) HasNoCopy(id string) bool {
-	return n.Content(PlaceNamed(id)).IsVacant() || state.IsCopyKnownEmpty(n.Host.Storage, id)
+	return n.Content(SourceFromID(id)).IsMissingOrEmpty() || state.IsCopyKnownEmpty(n.Host.Storage, id)
 }
 
 // networkShareOf returns the network share on which the node keeps a volume or directory, or "". n may be nil.

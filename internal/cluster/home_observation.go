@@ -16,7 +16,7 @@ import (
 // which package binding derives its events.
 func (f *homeFinder) bindingAndObservation(d serviceData) (binding.Binding, binding.Observation) {
 	swarm := f.Observed.Swarm
-	place := PlaceNamed(d.id)
+	place := SourceFromID(d.id)
 	hosts := &hostList{homeFinder: f, id: d.id}
 	var record state.DataHome // Its ID stays empty if no home is recorded yet.
 	if home := f.recordedHomeOf(d); home != nil {
@@ -31,7 +31,7 @@ func (f *homeFinder) bindingAndObservation(d serviceData) (binding.Binding, bind
 		IsVolume:        place.Volume != "",
 		Service:         f.serviceFacts(d.service),
 		Restores:        f.restoresOf(d, hosts),
-		IsApproved:      state.NamedBy(state.PendingIn(swarm).GivenUp, d.id),
+		IsApproved:      state.AnyPatternMatches(state.PendingIn(swarm).GivenUp, d.id),
 		IsMoving:        swarm.Move.IsOpen(),
 		IsMoveReturning: swarm.Move != nil && swarm.Move.Phase == state.MoveReturning,
 	}
@@ -46,7 +46,7 @@ func (f *homeFinder) bindingAndObservation(d serviceData) (binding.Binding, bind
 	if d.service.CreatedAt.After(b.ServiceCreatedAt) {
 		o.HasReportedLoss = f.history.hasSuspectCopy(d.id) || awaitsUncheckedData(f.Observed, d.service)
 		if newest := f.history.NewestCopy(d.id, isGoodCopy); newest != nil {
-			o.BackedUpAt = newest.Held.TakenAt
+			o.BackedUpAt = newest.Data.TakenAt
 		}
 	}
 	sentBackFrom := d.service.SentBack.Nodes(record)
@@ -104,7 +104,7 @@ func (f *homeFinder) serviceFacts(a *state.Application) binding.Service {
 
 // lastRecoveryAt returns when the swarm was last recovered, or the zero time.
 func (dh *DataHomes) lastRecoveryAt() time.Time {
-	return cmp.Or(dh.expectedRecoveryAt, lineage.BegunAt(dh.Observed.Swarm.Epoch))
+	return cmp.Or(dh.expectedRecoveryAt, lineage.EpochStart(dh.Observed.Swarm.Epoch))
 }
 
 // awaitsUncheckedData reports whether a restore has created a service while its data could not be checked, and the
@@ -123,10 +123,10 @@ func (f *homeFinder) nodeFacts(d serviceData, h listedHost, sentBackFrom []strin
 		HasRunningTask:  slices.Contains(d.runningHosts, h.HomeHost)}
 	if entry := f.membership.EntryByID(h.NodeID); entry != nil {
 		facts.IsSwarmMember = true
-		facts.MeetsConstraints = len(placement.Unfulfilled(entry, state.OwnConstraints(d.service.Constraints))) == 0
+		facts.MeetsConstraints = len(placement.UnsatisfiedConstraints(entry, state.OwnConstraints(d.service.Constraints))) == 0
 		facts.IsSentBackFrom = len(sentBackFrom) > 0 && slices.Contains(sentBackFrom, f.Observed.NodeArgument(entry))
 	}
-	n, place := h.node, PlaceNamed(d.id)
+	n, place := h.node, SourceFromID(d.id)
 	if n == nil {
 		return facts
 	}
@@ -154,7 +154,7 @@ func (f *homeFinder) nodeFacts(d serviceData, h listedHost, sentBackFrom []strin
 // addContainerFacts sets the fields of facts that describe whether and when the service's containers used the copy on
 // an observed node.
 func addContainerFacts(facts *binding.Node, d serviceData, n *Node, now time.Time) {
-	storage, place := n.Host.Storage, PlaceNamed(d.id)
+	storage, place := n.Host.Storage, SourceFromID(d.id)
 	isWriter := func(o state.LocalContainer) bool {
 		return o.Service == d.service.Name && writesTo(o, place.hasVolumeOrPath)
 	}
@@ -174,7 +174,7 @@ func addContainerFacts(facts *binding.Node, d serviceData, n *Node, now time.Tim
 // isUsedByOthers reports whether anything but the service certainly uses its copy on an observed node, and whether
 // anything may. See binding.Node.IsUsedByOthers and MayBeUsedByOthers.
 func (f *homeFinder) isUsedByOthers(d serviceData, n *Node) (isUsed, mayBeUsed bool) {
-	place := PlaceNamed(d.id)
+	place := SourceFromID(d.id)
 	for _, o := range n.Host.Storage.Containers {
 		if o.Service != d.service.Name {
 			isUsed = isUsed || o.Running && writesTo(o, place.hasVolumeOrPath)
@@ -182,7 +182,7 @@ func (f *homeFinder) isUsedByOthers(d serviceData, n *Node) (isUsed, mayBeUsed b
 		}
 	}
 	for _, h := range f.recorded {
-		other := PlaceNamed(h.ID)
+		other := SourceFromID(h.ID)
 		isInside := place.encloses(cmp.Or(other.Volume, other.Path))
 		if isInside && f.membership.isOneOfHosts(n, slices.Concat(h.Hosts, h.Spares)) {
 			isUsed = isUsed || h.ID == d.id
@@ -203,5 +203,5 @@ func (s *Source) hasVolumeOrPath(subject string) bool { return subject == cmp.Or
 
 // encloses reports whether subject is the source's volume name or path, or a path below the source's directory.
 func (s *Source) encloses(subject string) bool {
-	return s.hasVolumeOrPath(subject) || s.Path != "" && subject != "" && state.Within(subject, s.Path)
+	return s.hasVolumeOrPath(subject) || s.Path != "" && subject != "" && state.IsPathWithin(subject, s.Path)
 }

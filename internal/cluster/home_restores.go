@@ -14,7 +14,7 @@ import (
 // restoresOf returns the finished restores that have filled a service's volume or directory, oldest first. It adds
 // their hosts to hosts.
 func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.Restore) {
-	place, ownKey := PlaceNamed(d.id), state.SourceKey(d.id)
+	place, ownKey := SourceFromID(d.id), state.SourceKeyOnHost(d.id)
 	for _, n := range f.membership.Nodes {
 		for _, r := range n.Host.DataRestores {
 			id, key, _ := strings.Cut(r.ID, ".")
@@ -35,7 +35,7 @@ func (f *homeFinder) restoresOf(d serviceData, hosts *hostList) (list []binding.
 				restore.Directory = r.Directory
 			}
 			for _, h := range hosts.list {
-				if key == state.SourceKey(d.id+"@"+h.Name) {
+				if key == state.SourceKeyOnHost(d.id+"@"+h.Name) {
 					restore.ReplacedNodes = append(restore.ReplacedNodes, h.Name)
 				}
 			}
@@ -53,7 +53,7 @@ func (f *homeFinder) isStillToRestore(place *Source, restoreID string) bool {
 		return r.ID <= restoreID && slices.ContainsFunc(r.Sources, func(source string) bool {
 			onHost := HostRestoreOf(f.membership.Nodes, r.ID, source)
 			isDone := onHost != nil && onHost.Phase == state.RestoreDone
-			return !isDone && place.isWithin(cmp.Or(PlaceNamed(source).Volume, PlaceNamed(source).Path))
+			return !isDone && place.isWithin(cmp.Or(SourceFromID(source).Volume, SourceFromID(source).Path))
 		})
 	})
 }
@@ -62,12 +62,12 @@ func (f *homeFinder) isStillToRestore(place *Source, restoreID string) bool {
 // service's only volume or directory, or if the database server is seen to keep its files in d.
 func (f *homeFinder) isDumpOf(d serviceData, n *Node, key string) bool {
 	isDump := func(o schema.Data) bool {
-		return o.Dump != nil && o.Dump.Service == d.service.Name && state.SourceKey(o.ID()) == key
+		return o.Dump != nil && o.Dump.Service == d.service.Name && state.SourceKeyOnHost(o.ID()) == key
 	}
 	if !strings.HasPrefix(key, state.DataDatabase) || !slices.ContainsFunc(declaredData(f.Declared), isDump) {
 		return false
 	}
-	place, storage := PlaceNamed(d.id), n.Host.Storage
+	place, storage := SourceFromID(d.id), n.Host.Storage
 	if storage == nil { // No database server was observed.
 		return len(f.dataOf(d.service)) == 1
 	}
@@ -96,6 +96,6 @@ func restoreCoversPlace(n *Node, r state.HostRestore, place *Source) (isPlace, i
 		return strings.HasSuffix(r.Place, "/"+place.Volume+"/_data") || isDevice, false
 	}
 	paths := []string{place.Path, state.ResolveObservedLinks(storage, place.Path)}
-	isRestored := func(path string) bool { return state.Within(path, r.Place) }
+	isRestored := func(path string) bool { return state.IsPathWithin(path, r.Place) }
 	return slices.Contains(paths, r.Place), slices.ContainsFunc(paths, isRestored)
 }

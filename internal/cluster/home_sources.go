@@ -14,8 +14,8 @@ func (dh *DataHomes) IsReportedAsReplaced(id string) bool {
 	isReplaced := func(d state.HomeDirectory) bool { return d.Fault.IsOtherDirectory() }
 	homes := lists.Filter(dh.All(), func(h Home) bool { return h.ID == id })
 	isOtherCase := func(h Home) bool { // the approval of one copy must not decide about other copies
-		hasOneCopy := len(h.Hosts) == 1 && slices.Equal(h.Hosts, homes[0].Hosts) && len(h.Away)+len(h.Left) == 0
-		return !hasOneCopy || !slices.ContainsFunc(h.Faulty, isReplaced)
+		hasOneCopy := len(h.Hosts) == 1 && slices.Equal(h.Hosts, homes[0].Hosts) && len(h.MisplacedHosts)+len(h.ConflictingCopies) == 0
+		return !hasOneCopy || !slices.ContainsFunc(h.FaultyDirectories, isReplaced)
 	}
 	return len(homes) > 0 && !slices.ContainsFunc(homes, isOtherCase) && dh.history.hasSuspectCopy(id)
 }
@@ -46,7 +46,7 @@ func (dh *DataHomes) readsDirectory(d *Source, id string, directory state.HomeDi
 // DirectoryFault returns why the directory of a source is not its service's data, or "".
 func (dh *DataHomes) DirectoryFault(d *Source) state.DirectoryFault {
 	for _, h := range dh.homesOfSource(d) {
-		for _, faulty := range h.Faulty {
+		for _, faulty := range h.FaultyDirectories {
 			if d.Dump == nil && dh.readsDirectory(d, h.ID, faulty) {
 				return faulty.Fault
 			}
@@ -72,9 +72,9 @@ func (dh *DataHomes) HasNewDirectory(d *Source, newest *state.Backup) bool {
 	return isRepaired || dh.WasRedeployedWithNewData(d)
 }
 
-// FaultText describes what is wrong with a volume or directory on some nodes. The result completes a sentence that
+// DescribeDirectoryFault describes what is wrong with a volume or directory on some nodes. The result completes a sentence that
 // starts with the service's name.
-func FaultText(fault state.DirectoryFault, data, nodes string) string {
+func DescribeDirectoryFault(fault state.DirectoryFault, data, nodes string) string {
 	switch fault {
 	case state.DirectoryNotMounted:
 		return "lacks " + data + " on " + nodes + ": the network share is not mounted"
@@ -82,7 +82,7 @@ func FaultText(fault state.DirectoryFault, data, nodes string) string {
 		return "runs on " + nodes + " without " + data + ": the file system was not mounted when the task started"
 	case state.DirectoryMountsUnknown:
 		return "may run without " + data + ": the mounts of its task on " + nodes + " could not be read"
-	case state.DirectoryUnlisted:
+	case state.DirectoryUnverified:
 		return "may lack the files of " + data + ": the directory on " + nodes + " could not be checked"
 	case state.DirectoryRecreated:
 		return "may have lost files of " + data + ": the volume on " + nodes +
@@ -93,8 +93,8 @@ func FaultText(fault state.DirectoryFault, data, nodes string) string {
 	return "lacks most of the backed-up files of " + data + ": the directory on " + nodes + " was replaced or recreated"
 }
 
-// MirrorText describes unexplained changes to copies on nodes that are not the data home. The result completes a
+// DescribeUnexplainedWrites describes unexplained changes to copies on nodes that are not the data home. The result completes a
 // sentence that starts with the service's name.
-func MirrorText(data, nodes string) string {
+func DescribeUnexplainedWrites(data, nodes string) string {
 	return "may lack writes to " + data + ": files on " + nodes + " were changed, by the service or by another program"
 }

@@ -113,7 +113,7 @@ type homeFinder struct {
 // hasUnclaimedData reports whether the home of a removed service still has data that no other service has taken over.
 func (f *homeFinder) hasUnclaimedData(h Home, others Homes) bool {
 	isKept := func(host state.HomeHost) bool {
-		return f.membership.NodeOfHost(host) != nil && !f.membership.NodeOfHost(host).Content(PlaceNamed(h.ID)).IsVacant()
+		return f.membership.NodeOfHost(host) != nil && !f.membership.NodeOfHost(host).Content(SourceFromID(h.ID)).IsMissingOrEmpty()
 	}
 	return slices.ContainsFunc(h.Hosts, isKept) && !slices.ContainsFunc(others, func(o Home) bool { return o.ID == h.ID })
 }
@@ -163,7 +163,7 @@ func (f *homeFinder) areExcluded(d serviceData, hosts []state.HomeHost) bool {
 func (dh *DataHomes) homeAndMisplacedHosts(id string) (homes, misplaced []state.HomeHost) {
 	for _, h := range dh.All() {
 		if h.ID == id && dh.workloads.Application(h.Service) != nil {
-			homes, misplaced = lists.AppendNew(homes, h.Hosts...), lists.AppendNew(misplaced, h.Away...)
+			homes, misplaced = lists.AppendNew(homes, h.Hosts...), lists.AppendNew(misplaced, h.MisplacedHosts...)
 		}
 	}
 	return homes, misplaced
@@ -225,7 +225,7 @@ func (dh *DataHomes) restoreTarget(held state.BackupData) *Node {
 // dataIDOfSource returns a source's ID without the suffix that names a node. Data homes are recorded under that ID.
 func dataIDOfSource(source string) string {
 	kind, name, _ := strings.Cut(source, ".")
-	return kind + "." + state.SourceName(state.SourceSubject(name), "")
+	return kind + "." + state.SourceName(state.SourceVolumeOrPath(name), "")
 }
 
 // IsOldCopy reports whether a source in a backup is a copy that its services no longer used. Older releases did not
@@ -240,7 +240,7 @@ func (dh *DataHomes) IsOldCopy(b *state.Backup, held state.BackupData) bool {
 		if a.IsJob() || a.Finished {
 			return false
 		}
-		return PlaceNamed(id).isMountedBy(&a) && dh.All().Of(a.Name, id) == nil
+		return SourceFromID(id).isMountedBy(&a) && dh.All().Of(a.Name, id) == nil
 	}
 	current := b.Source(id)
 	return len(homes) == 1 && current != nil && current.Found &&

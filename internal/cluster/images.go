@@ -19,7 +19,7 @@ func (w *Workloads) TaskImages() (list []state.TaskImage) {
 			if a == nil || image == nil || !runsUnpinnedTag(task, a.ImageIn(task)) {
 				continue
 			}
-			prefix := state.ImageRepository(state.LocalTag(a.ImageIn(task))) + "@"
+			prefix := state.ImageRepository(state.LoadedImageTag(a.ImageIn(task))) + "@"
 			repoDigest := lists.Find(image.Digests, func(d string) bool { return strings.HasPrefix(d, prefix) })
 			digest := strings.TrimPrefix(repoDigest, prefix)
 			if n.Host.Engine.ContainerdImages {
@@ -37,6 +37,6 @@ func (w *Workloads) TaskImages() (list []state.TaskImage) {
 // runsUnpinnedTag reports whether a task is running, and was created from a tag that is not pinned to a digest. The
 // engine shows an image ID in place of a tag that has moved to another image.
 func runsUnpinnedTag(task state.LocalContainer, reference string) bool {
-	isSameTag := state.IsImageID(task.Image) || state.LocalTag(task.Image) == state.LocalTag(reference)
-	return task.Running && !state.IsPinned(reference) && isSameTag
+	isSameTag := state.IsImageID(task.Image) || state.LoadedImageTag(task.Image) == state.LoadedImageTag(reference)
+	return task.Running && !state.IsPinnedImage(reference) && isSameTag
 }

@@ -13,9 +13,9 @@ import (
 func (ss *Sources) Inventory() *applications.Inventory {
 	if ss.inventory == nil {
 		in := applications.Input{
-			Config: ss.Declared,
-			Nodes:  ss.inventoryNodes(),
-			Listed: applications.Listed(ss.Declared.Cluster.Name, ss.Observed.OwnRepositories()),
+			Config:          ss.Declared,
+			Nodes:           ss.inventoryNodes(),
+			BackedUpSources: applications.NewestDiscoveredSources(ss.Declared.Cluster.Name, ss.Observed.OwnRepositories()),
 		}
 		if ss.quorum.IsSwarmUsable() {
 			in.Swarm, in.Homes = ss.Observed.Swarm, ss.homes.inventoryHomes()
@@ -30,7 +30,7 @@ func (ss *Sources) inventoryNodes() (list []applications.Node) {
 	for _, n := range ss.membership.Nodes {
 		out := applications.Node{
 			Name: n.Declared.Name, Hostname: n.Host.Hostname, Address: n.Declared.Address,
-			Connected: !n.Declared.Connection.None,
+			HasConnection: !n.Declared.Connection.None,
 		}
 		if n.Doubt == nil {
 			out.Host = &n.Host
@@ -59,40 +59,40 @@ type Protection struct {
 	applications.Source
 	// Block is a backup block that backs up the source, and As is the source's ID in that block. Both are empty if no
 	// block does.
-	Block, As string
-	// LeftOut reports that no block backs up the source on purpose: because of a label, the attributes exclude or
+	Block, IDInBlock string
+	// IsExcluded reports that no block backs up the source on purpose: because of a label, the attributes exclude or
 	// images, or because a registry has the image.
-	LeftOut bool
-	// Newest is the newest usable backup of Block that holds the source, or nil.
-	Newest *state.Backup
-	// IsHeld reports that a usable backup holds the source, possibly under an earlier name.
-	IsHeld bool
+	IsExcluded bool
+	// NewestBackup is the newest usable backup of Block that holds the source, or nil.
+	NewestBackup *state.Backup
+	// IsInBackup reports that a usable backup holds the source, possibly under an earlier name.
+	IsInBackup bool
 }
 
 // IsUnprotected reports whether no block backs up the source, and it is not excluded on purpose.
-func (p Protection) IsUnprotected() bool { return p.Block == "" && !p.LeftOut }
+func (p Protection) IsUnprotected() bool { return p.Block == "" && !p.IsExcluded }
 
 // Protections returns how each source of the inventory is backed up, in the inventory's order. needs must include all
 // backup blocks.
 func (ss *Sources) Protections(needs []*Need) (list []Protection) {
 	inventory := ss.Inventory()
 	for _, s := range inventory.Sources {
-		p := Protection{Source: s, LeftOut: inventory.IsLeftOut(s, nil)}
+		p := Protection{Source: s, IsExcluded: inventory.IsExcluded(s, nil)}
 		for _, n := range needs {
-			p.LeftOut = p.LeftOut || n.Block.TakesAllApplications() && inventory.IsLeftOut(s, n.Block.Applications)
+			p.IsExcluded = p.IsExcluded || n.Block.TakesAllApplications() && inventory.IsExcluded(s, n.Block.Applications)
 			id := ss.idInBlock(n, s)
-			if id == "" || p.Newest != nil {
+			if id == "" || p.NewestBackup != nil {
 				continue
 			}
-			p.Block, p.As = n.Block.Name, id
+			p.Block, p.IDInBlock = n.Block.Name, id
 			if at := slices.IndexFunc(n.Coverage, func(o Coverage) bool { return o.ID() == id }); at >= 0 {
-				p.Newest = n.Coverage[at].Newest
-				p.IsHeld = p.IsHeld || n.Coverage[at].Last != nil
+				p.NewestBackup = n.Coverage[at].Newest
+				p.IsInBackup = p.IsInBackup || n.Coverage[at].Last != nil
 			}
 		}
-		p.LeftOut = p.LeftOut && p.Block == ""
-		if p.Newest != nil && p.As == s.ID() {
-			p.Bytes = cmp.Or(p.Bytes, p.Newest.Source(p.As).Bytes)
+		p.IsExcluded = p.IsExcluded && p.Block == ""
+		if p.NewestBackup != nil && p.IDInBlock == s.ID() {
+			p.Bytes = cmp.Or(p.Bytes, p.NewestBackup.Source(p.IDInBlock).Bytes)
 		}
 		list = append(list, p)
 	}
@@ -102,18 +102,18 @@ func (ss *Sources) Protections(needs []*Need) (list []Protection) {
 // idInBlock returns the ID under which a backup block backs up a source, or "" if it does not.
 func (ss *Sources) idInBlock(n *Need, s applications.Source) string {
 	block := n.Block
-	if d := s.DeclaredIn(block); d != nil {
+	if d := s.DeclaringBlock(block); d != nil {
 		return d.ID()
 	}
-	if block.Applications == nil || s.Unconnected || ss.Inventory().IsLeftOut(s, block.Applications) {
+	if block.Applications == nil || s.NodeLacksConnection || ss.Inventory().IsExcluded(s, block.Applications) {
 		return ""
 	}
 	for _, d := range n.Sources {
-		if d.inventoryEntry.Holds(s) {
+		if d.inventoryEntry.ArchiveContains(s) {
 			return d.ID()
 		}
 	}
-	if len(block.Included()) > 0 && !state.Includes(block.Included(), ss.workloads.ApplicationsOf(s)...) {
+	if len(block.Included()) > 0 && !state.IncludesApplication(block.Included(), ss.workloads.ApplicationsOf(s)...) {
 		return ""
 	}
 	return s.ID()

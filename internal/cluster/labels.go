@@ -83,7 +83,7 @@ func (dr *Drift) anyDeclaredNodeFits(constraints []string) bool {
 		if n.Declared.Labels != nil {
 			entry.Labels = n.Declared.Labels
 		}
-		return len(placement.Unfulfilled(&entry, constraints)) == 0
+		return len(placement.UnsatisfiedConstraints(&entry, constraints)) == 0
 	})
 }
 
@@ -153,7 +153,7 @@ func (dr *Drift) NeededLabelAdvice(n *Node, constraints []string) string {
 func labelsBlockAdvice(n *Node, labels map[string]string) string {
 	items := lists.Map(SortedKeys(labels), func(key string) string {
 		value := labels[key]
-		if sensitive.Label(key, value) == sensitive.Mask {
+		if sensitive.MaskLabel(key, value) == sensitive.Mask {
 			value = "VALUE"
 		}
 		if !unquotedHCLKey.MatchString(key) || key == "for" {

@@ -227,7 +227,7 @@ func IsUnexpectedlyInactive(cfg *schema.Config, n *Node) bool {
 	case NodeLocked:
 		return len(RunsOnHost(cfg, n)) == 0
 	case NodeDamaged:
-		return len(RunsOnHost(cfg, n)) == 0 && !n.Host.Engine.InSwarm() && !n.AwaitsVote()
+		return len(RunsOnHost(cfg, n)) == 0 && !n.Host.Engine.InSwarm() && !n.AwaitsRaftAdmission()
 	case NodeUnknown:
 		return len(RunsOnHost(cfg, n)) == 0 && n.Host.Engine.Failed()
 	}

@@ -32,20 +32,20 @@ type MoveResolver struct {
 // Move is a declared move of applications to other nodes, resolved against the current observation.
 type Move struct {
 	state.Move
-	// Behind names the data and containers that are not transferred to the target nodes.
-	Behind []string
-	// Vanishing are the IDs of the anonymous volumes of services with several tasks, which no backup holds.
-	Vanishing []string
-	// Users are the applications that the move stops, or whose data it transfers.
-	Users []string
+	// NotTransferred names the data and containers that are not transferred to the target nodes.
+	NotTransferred []string
+	// LostAnonymousVolumes are the IDs of the anonymous volumes of services with several tasks, which no backup holds.
+	LostAnonymousVolumes []string
+	// AffectedApplications are the applications that the move stops, or whose data it transfers.
+	AffectedApplications []string
 }
 
-// MoveBlock returns the backup block that transfers the data of a move, or nil. It is a block that backs up all
+// BackupBlockForMove returns the backup block that transfers the data of a move, or nil. It is a block that backs up all
 // applications, preferably an incremental one.
-func MoveBlock(cfg *schema.Config) *schema.Backup {
+func BackupBlockForMove(cfg *schema.Config) *schema.Backup {
 	return cmp.Or(
-		lists.Pointer(cfg.Backups, func(b *schema.Backup) bool { return b.TakesAllApplications() && b.Incremental }),
-		lists.Pointer(cfg.Backups, func(b *schema.Backup) bool { return b.TakesAllApplications() }))
+		lists.FindPointer(cfg.Backups, func(b *schema.Backup) bool { return b.TakesAllApplications() && b.Incremental }),
+		lists.FindPointer(cfg.Backups, func(b *schema.Backup) bool { return b.TakesAllApplications() }))
 }
 
 // UnmetForBlockingMove returns why nothing can be planned for a swarm whose cut-over is unfinished, or whose
@@ -103,13 +103,13 @@ func (mr *MoveResolver) DeclaredMove() *Move {
 		}
 		m.Nodes = append(m.Nodes, moved)
 	}
-	if block := MoveBlock(mr.Declared); block != nil {
+	if block := BackupBlockForMove(mr.Declared); block != nil {
 		m.Block = block.Name
 		mr.addMovedServices(m)
 		mr.addMovedSources(m)
 		mr.addMovedContainers(m, *block)
 	}
-	m.Users, m.Behind = lists.Set(m.Users), lists.Set(m.Behind)
+	m.AffectedApplications, m.NotTransferred = lists.Set(m.AffectedApplications), lists.Set(m.NotTransferred)
 	return m
 }
 
@@ -160,8 +160,8 @@ func (m *Move) includesAny(applications ...string) bool {
 	return len(m.Applications) == 0 || slices.ContainsFunc(applications, isNamed)
 }
 
-// Stops reports whether the move scales a service to 0.
-func (m *Move) Stops(service string) bool {
+// StopsService reports whether the move scales a service to 0.
+func (m *Move) StopsService(service string) bool {
 	return slices.ContainsFunc(m.Services, func(s state.MovedService) bool { return s.Name == service && s.Scale != "" })
 }
 
@@ -184,14 +184,14 @@ func (mr *MoveResolver) addMovedServices(m *Move) {
 		left := lists.Filter(m.Nodes, func(n state.MovedNode) bool { return slices.Contains(nodes, n.ID) })
 		data := lists.Filter(mr.sources.OfBlock(m.Block), func(d *Source) bool {
 			isLeft := slices.ContainsFunc(left, func(n state.MovedNode) bool { return n.Name == d.Node })
-			isLocalData := !d.IsLeftBehind() && d.Image == nil && !d.Shared
+			isLocalData := !d.IsOldCopy() && d.Image == nil && !d.Shared
 			return isLeft && isLocalData && slices.Contains(d.Services, a.Name)
 		})
 		isAllThere := len(left) > 0 && len(left) == len(nodes) && a.Mode == state.ModeReplicated
 		mustStop := m.Whole || isAllThere || len(data) > 0 || len(m.Applications) > 0
 		if a.IsToRun() && mustStop {
 			s.Scale = state.ScaleValue(a.Replicas)
-			m.Users = append(m.Users, application)
+			m.AffectedApplications = append(m.AffectedApplications, application)
 			if a.Mode == state.ModeGlobal {
 				s.Scale = state.ScaleGlobal
 			}
@@ -205,7 +205,7 @@ func (mr *MoveResolver) addMovedServices(m *Move) {
 			}
 		}
 		for _, d := range data {
-			target, isOwn := strings.CutPrefix(d.inventoryEntry.Owner, a.Name+":")
+			target, isOwn := strings.CutPrefix(d.inventoryEntry.AnonymousVolumeOwner, a.Name+":")
 			if last := mr.history.newestBackupEntry(d.ID(), d.Node); isOwn && (last.Kind == "" || !last.Empty()) {
 				s.Anonymous[target] = d.Volume
 			}
@@ -214,17 +214,17 @@ func (mr *MoveResolver) addMovedServices(m *Move) {
 		for _, name := range m.Targets() {
 			elsewhere[name] = state.SwarmNode{ID: "another", Hostname: "another"}
 		}
-		namesOldNode := !slices.Equal(placement.AfterMove(&m.Move, &state.State{}, s.Constraints, elsewhere), s.Constraints)
+		namesOldNode := !slices.Equal(placement.ConstraintsAfterMove(&m.Move, &state.State{}, s.Constraints, elsewhere), s.Constraints)
 		if s.Scale != "" || namesOldNode {
 			m.Services = append(m.Services, s)
 		}
 	}
 }
 
-// CanRead reports whether the move's final backup can read a source after the services are stopped.
-func (m *Move) CanRead(d *Source) bool {
+// CanReadAfterStop reports whether the move's final backup can read a source after the services are stopped.
+func (m *Move) CanReadAfterStop(d *Source) bool {
 	needsTask := d.Dump != nil || d.IsAnonymous && m.Successors()[d.Node] == ""
-	return !needsTask || !slices.ContainsFunc(d.Services, m.Stops)
+	return !needsTask || !slices.ContainsFunc(d.Services, m.StopsService)
 }
 
 func (mr *MoveResolver) addMovedSources(m *Move) {
@@ -233,12 +233,12 @@ func (mr *MoveResolver) addMovedSources(m *Move) {
 		isOnShare := d.Shared && !m.Whole // every node of the swarm can read it
 		isLeaving := successors[d.Node] != "" && m.includesAny(slices.Concat(d.Applications, d.Services)...)
 		switch {
-		case !isLeaving, d.IsLeftBehind(), d.Image != nil, d.Dump != nil, isOnShare:
+		case !isLeaving, d.IsOldCopy(), d.Image != nil, d.Dump != nil, isOnShare:
 		case mr.sources.ReadObstacle(d).Code != "":
-			m.Behind = append(m.Behind, d.ID())
+			m.NotTransferred = append(m.NotTransferred, d.ID())
 		default:
 			m.Sources = append(m.Sources, d.ID())
-			m.Users = append(m.Users, d.Applications...)
+			m.AffectedApplications = append(m.AffectedApplications, d.Applications...)
 			if !m.Whole { // after a move of the whole swarm, the old one keeps its data for a rollback
 				m.OldCopies = lists.AppendNew(m.OldCopies, mr.homes.currentCopiesIn(d)...)
 			}
@@ -247,34 +247,34 @@ func (mr *MoveResolver) addMovedSources(m *Move) {
 				m.Inner = append(m.Inner, d.ID())
 			}
 			if !d.Found && len(d.Exclude) > 0 {
-				m.Behind = append(m.Behind, words.List(d.Exclude)+" in "+d.ID())
+				m.NotTransferred = append(m.NotTransferred, words.List(d.Exclude)+" in "+d.ID())
 			}
 		}
 	}
 	if patterns := mr.Declared.Backup(m.Block).Applications.ExcludeFiles; len(patterns) > 0 {
-		m.Behind = append(m.Behind, "the files "+words.List(patterns))
+		m.NotTransferred = append(m.NotTransferred, "the files "+words.List(patterns))
 	}
 	for _, d := range mr.sources.All { // the sources that only other blocks declare
 		isSame := func(o *Source) bool { return o.Node == d.Node && o.Volume == d.Volume && o.Path == d.Path }
 		isLeaving := successors[d.Node] != "" && m.includesAny(slices.Concat(d.Applications, d.Services)...)
 		isDeclaredPath := !d.Found && d.Dump == nil
 		if isLeaving && isDeclaredPath && !slices.ContainsFunc(mr.sources.OfBlock(m.Block), isSame) {
-			m.Behind = append(m.Behind, d.ID())
+			m.NotTransferred = append(m.NotTransferred, d.ID())
 		}
 	}
 	need := &Need{Block: *mr.Declared.Backup(m.Block), Sources: mr.sources.OfBlock(m.Block)}
 	for _, s := range mr.sources.Inventory().Sources {
-		isLocalData := !s.IsLeftBehind && s.Kind != state.DataImage && !s.Shared
+		isLocalData := !s.IsLeftBehind && s.Kind != state.DataImage && !s.IsOnNetworkShare
 		isMeant := successors[s.Node] != "" && isLocalData &&
 			m.includesAny(slices.Concat(mr.workloads.ApplicationsOf(s), s.Services)...)
 		if isMeant && mr.sources.idInBlock(need, s) == "" {
-			m.Behind = append(m.Behind, s.ID())
+			m.NotTransferred = append(m.NotTransferred, s.ID())
 		}
 	}
 	for _, id := range mr.sources.UncoveredVolumes() {
 		volume := state.BackupData{Kind: state.DataVolume, Name: id[len(state.DataVolume)+1:], Anonymous: id}
-		if v, isOfService := volume.ServiceVolume(); !isOfService || m.Stops(v.Service) {
-			m.Vanishing = append(m.Vanishing, id)
+		if v, isOfService := volume.ServiceVolume(); !isOfService || m.StopsService(v.Service) {
+			m.LostAnonymousVolumes = append(m.LostAnonymousVolumes, id)
 		}
 	}
 }
@@ -292,14 +292,14 @@ func (mr *MoveResolver) addMovedContainers(m *Move, block schema.Backup) {
 			id := state.ContainerID(o.Name, n.Name)
 			isHeld := slices.ContainsFunc(held, func(h state.BackupContainer) bool { return h.ID() == id && !h.Missing })
 			if !isHeld {
-				m.Behind = append(m.Behind, id)
+				m.NotTransferred = append(m.NotTransferred, id)
 			}
 			if isHeld || mr.WritesToMovedData(m, n.Name, o) {
 				m.Containers = append(m.Containers, state.MovedContainer{
 					Name: o.Name, Node: n.Name, Running: o.Running || o.Restarting,
 					IsSteady: o.Running && !o.Restarting, Unhealthy: o.Unhealthy, IsHeld: isHeld,
 				})
-				m.Users = append(m.Users, o.Application())
+				m.AffectedApplications = append(m.AffectedApplications, o.Application())
 			}
 		}
 	}
@@ -309,7 +309,7 @@ func (mr *MoveResolver) addMovedContainers(m *Move, block schema.Backup) {
 func (mr *MoveResolver) WritesToMovedData(m *Move, node string, o state.LocalContainer) bool {
 	return slices.ContainsFunc(mr.MovableSources(m), func(d *Source) bool {
 		writes := func(mount state.DataMount) bool {
-			isSame := mount.Source == cmp.Or(d.Volume, d.Path) || d.Path != "" && state.Within(mount.Directory(), d.Path)
+			isSame := mount.Source == cmp.Or(d.Volume, d.Path) || d.Path != "" && state.IsPathWithin(mount.Directory(), d.Path)
 			return isSame && !mount.ReadOnly
 		}
 		return d.Node == node && slices.Contains(m.Sources, d.ID()) && slices.ContainsFunc(o.Mounts, writes)

@@ -14,7 +14,7 @@ func (mr *MoveResolver) MovableSources(m *Move) (list []*Source) {
 	taken := lists.Map(m.Applications, mr.workloads.ApplicationOf) // a single service takes the paths of its stack
 	for _, d := range mr.sources.OfBlock(m.Block) {
 		isWhole := slices.ContainsFunc(taken, func(name string) bool { return mr.workloads.mountsWholeDirectory(name, d) })
-		isDivisible := len(m.Applications) > 0 && len(d.Owned) > 0 && d.Found
+		isDivisible := len(m.Applications) > 0 && len(d.OwnedPaths) > 0 && d.Found
 		if !isDivisible || isWhole || mr.sources.ReadObstacle(d).Code != "" {
 			list = append(list, d)
 			continue
@@ -24,7 +24,7 @@ func (mr *MoveResolver) MovableSources(m *Move) (list []*Source) {
 			isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
 			return slices.ContainsFunc(taken, isOwner) && mr.storesFilesAt(d, path.Join(d.Path, o.Path))
 		}
-		for _, o := range state.Outermost(lists.Filter(d.Owned, isMoved)) {
+		for _, o := range state.OutermostPaths(lists.Filter(d.OwnedPaths, isMoved)) {
 			inner, held := *d, outer.Inner(o)
 			inner.Name, inner.Path, inner.Applications = held.Name, held.Path, slices.Concat(o.Applications, o.Neighbours)
 			list = append(list, &inner)
@@ -38,10 +38,10 @@ func (mr *MoveResolver) MovableSources(m *Move) (list []*Source) {
 func (mr *MoveResolver) storesFilesAt(d *Source, dir string) bool {
 	block := mr.Declared.Backup(d.Block)
 	for _, s := range mr.sources.Inventory().Sources {
-		if !d.inventoryEntry.Holds(s) || !state.Within(s.Subject, dir) {
+		if !d.inventoryEntry.ArchiveContains(s) || !state.IsPathWithin(s.Subject, dir) {
 			continue
 		}
-		if s.DeclaredIn(*block) == nil && !mr.sources.Inventory().IsLeftOut(s, block.Applications) {
+		if s.DeclaringBlock(*block) == nil && !mr.sources.Inventory().IsExcluded(s, block.Applications) {
 			return true
 		}
 	}

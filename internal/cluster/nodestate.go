@@ -86,7 +86,7 @@ func (ms *Membership) classifyNode(n *Node) (NodeStateName, string) {
 	if other := ms.foreignSwarmID(n); ms.Identity.ID != "" && other != "" {
 		return NodeForeign, "it belongs to the swarm " + other
 	}
-	if n.AwaitsVote() {
+	if n.AwaitsRaftAdmission() {
 		return NodeDamaged, describeUnfinishedPromotion(n)
 	}
 	if why, of := damage(n); why != "" && n.Elsewhere == nil && (n.Entry == nil || !n.Entry.Reachable()) {
@@ -346,9 +346,9 @@ func damage(n *Node) (string, CauseOf) {
 	case d.Repair != ReplaceLog:
 		return "", NoCause
 	case d.Crashed:
-		return fmt.Sprintf("the engine can't use its raft log and stops at each start, with the message %q", d.Words), LastWords
+		return fmt.Sprintf("the engine can't use its raft log and stops at each start, with the message %q", d.EngineError), LastWords
 	default:
-		return fmt.Sprintf("Docker can't use its raft log: %q", d.Words), OwnState
+		return fmt.Sprintf("Docker can't use its raft log: %q", d.EngineError), OwnState
 	}
 }
 

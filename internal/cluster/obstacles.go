@@ -35,7 +35,7 @@ func (ss *Sources) ReadObstacle(d *Source) Obstacle {
 	if ss.homes.DirectoryFault(d) == state.DirectoryNotMounted {
 		return Obstacle{Code: diag.DataUnusable, Text: "its network share is not mounted on " + d.Node}
 	}
-	if lack := ss.ResticLack(d); lack.Exists() {
+	if lack := ss.ResticProblem(d); lack.Exists() {
 		return Obstacle{Code: diag.ResticMissing, Text: lack.Words()}
 	}
 	if d.Found {
@@ -54,8 +54,8 @@ func (ss *Sources) ReadObstacle(d *Source) Obstacle {
 	return volumeObstacle(n, d)
 }
 
-// ResticLack returns why restic can't store an incremental source whose host was observed, or the zero value.
-func (ss *Sources) ResticLack(d *Source) state.ResticLack {
+// ResticProblem returns why restic can't store an incremental source whose host was observed, or the zero value.
+func (ss *Sources) ResticProblem(d *Source) state.ResticLack {
 	if n := ss.membership.Node(d.Node); d.Incremental && n != nil && n.Host.Looked == state.Present {
 		return ss.Observed.Restic.LackOn(&n.Host)
 	}
@@ -76,7 +76,7 @@ func (ss *Sources) serviceObstacle(d *Source) Obstacle {
 			if o := lists.Find(h.Storage.Containers, hasLoneLog); o.SQLiteLog != "" {
 				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s mounts a SQLite file without its directory, "+
 					"so quiesce would lose the writes in %s of the container %s on %s. %s",
-					name, o.SQLiteLog, o.Name, h.Name, state.LoneSQLiteRemedy)}
+					name, o.SQLiteLog, o.Name, h.Name, state.SQLiteFileMountRemedy)}
 			}
 			mayHaveLoneLog := func(o state.LocalContainer) bool { return o.Service == name && o.IsSQLiteLogUnknown }
 			if slices.ContainsFunc(h.Storage.Containers, mayHaveLoneLog) {
@@ -135,8 +135,8 @@ const pendingRestoreText = "an interrupted restore has not restored it yet; a ba
 // discoveredSourceObstacle returns why a discovered source on an observed host can't be read, or the zero value.
 func discoveredSourceObstacle(st *state.State, s *Source) Obstacle {
 	switch {
-	case s.inventoryEntry.Unreadable != "":
-		return Obstacle{Code: diag.DataUnusable, Text: s.inventoryEntry.Unreadable}
+	case s.inventoryEntry.UnreadableReason != "":
+		return Obstacle{Code: diag.DataUnusable, Text: s.inventoryEntry.UnreadableReason}
 	case s.Image == nil && IsRestorePending(st, s.ID()), hasPathAwaitingRestore(st, s):
 		return Obstacle{Code: diag.DataUnusable, Text: pendingRestoreText}
 	}

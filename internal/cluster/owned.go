@@ -20,20 +20,20 @@ func (w *Workloads) OwnedPathsIn(s *Source) []state.OwnedPath {
 		Services: w.Observed.Swarm.Applications, Containers: standaloneContainers(n), NodeID: n.NodeID(),
 		Hostname: n.Host.Hostname,
 	}
-	return owners.OwnedIn(s.Path)
+	return owners.OwnedPathsIn(s.Path)
 }
 
 // hasFilesOfApplications reports whether a source has data of an application that the patterns name.
 func (s *Source) hasFilesOfApplications(patterns []string) bool {
 	isNamed := func(o state.OwnedPath) bool { return o.IsNamedBy(patterns) }
-	return state.Includes(patterns, s.Applications...) || slices.ContainsFunc(s.Owned, isNamed)
+	return state.IncludesApplication(patterns, s.Applications...) || slices.ContainsFunc(s.OwnedPaths, isNamed)
 }
 
 // hasPathAwaitingRestore reports whether an interrupted restore has yet to restore an application's path inside a
 // directory source.
 func hasPathAwaitingRestore(st *state.State, s *Source) bool {
 	outer := state.BackupData{Name: s.Name, Path: s.Path}
-	return slices.ContainsFunc(s.Owned, func(o state.OwnedPath) bool { return IsRestorePending(st, outer.InnerID(o.Path)) })
+	return slices.ContainsFunc(s.OwnedPaths, func(o state.OwnedPath) bool { return IsRestorePending(st, outer.InnerID(o.Path)) })
 }
 
 // mountsWholeDirectory reports whether an application mounts all of a directory.
@@ -45,7 +45,7 @@ func (w *Workloads) mountsWholeDirectory(application string, s *Source) bool {
 		} else if container := w.containerNamed(name, s.Node); container != nil {
 			mounts = container.Mounts
 		}
-		return applications.MountsWhole(mounts, s.Path) && w.ApplicationOf(name) == application
+		return applications.MountsWholeDirectory(mounts, s.Path) && w.ApplicationOf(name) == application
 	}
 	return s.Path != "" && slices.ContainsFunc(slices.Concat(s.Services, s.Containers), isUser)
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Only returns the patterns of the applications that the block's next backup is limited to, or nil for all
+// IncludedApplications returns the patterns of the applications that the block's next backup is limited to, or nil for all
 // applications.
-func (n *Need) Only() []string {
+func (n *Need) IncludedApplications() []string {
 	if len(n.Quick) > 0 {
 		return n.Quick
 	}
@@ -60,6 +60,6 @@ func (ss *Sources) UnmatchedPatterns(patterns, included []string) []string {
 	if len(patterns) == 0 || !ss.quorum.IsSwarmUsable() || !slices.ContainsFunc(ss.membership.Nodes, hasStorage) {
 		return nil
 	}
-	names := lists.Filter(ss.ApplicationNames(), func(name string) bool { return state.Includes(included, name) })
-	return lists.Filter(patterns, func(pattern string) bool { return !state.Includes([]string{pattern}, names...) })
+	names := lists.Filter(ss.ApplicationNames(), func(name string) bool { return state.IncludesApplication(included, name) })
+	return lists.Filter(patterns, func(pattern string) bool { return !state.IncludesApplication([]string{pattern}, names...) })
 }

@@ -23,7 +23,7 @@ func LoneNode(s *state.ServiceScale) string {
 func UsersOf(sw *state.Swarm, names []string, volume string, home, from state.Home) []*state.ServiceScale {
 	var users []*state.ServiceScale
 	for _, name := range names {
-		if s := sw.Service(name); s != nil && s.Mode == state.ModeReplicated && state.AnySourceMatches(s.OwnVolumes, volume) {
+		if s := sw.Service(name); s != nil && s.Mode == state.ModeReplicated && state.AnyMountSourceMatches(s.OwnVolumes, volume) {
 			users = append(users, s)
 		}
 	}
@@ -55,7 +55,7 @@ func UsersOf(sw *state.Swarm, names []string, volume string, home, from state.Ho
 // constraints is there.
 func tiedElsewhere(sw *state.Swarm, s *state.ServiceScale, home state.Home) bool {
 	at := slices.IndexFunc(sw.Nodes, func(n state.SwarmNode) bool { return home.Is(&n) })
-	return at >= 0 && len(placement.Unfulfilled(&sw.Nodes[at], s.Constraints)) > 0 && slices.ContainsFunc(sw.Nodes, func(n state.SwarmNode) bool {
-		return n.Ready() && len(placement.Unfulfilled(&n, s.Constraints)) == 0
+	return at >= 0 && len(placement.UnsatisfiedConstraints(&sw.Nodes[at], s.Constraints)) > 0 && slices.ContainsFunc(sw.Nodes, func(n state.SwarmNode) bool {
+		return n.Ready() && len(placement.UnsatisfiedConstraints(&n, s.Constraints)) == 0
 	})
 }

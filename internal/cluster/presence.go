@@ -27,7 +27,7 @@ type Locator struct {
 // discovered source belongs on the node where its services run instead of on its data home, else on that home, else on
 // the successor of the node that it was read on.
 func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Source, ok bool) {
-	if _, into := state.SplitRenamed(held.Name); into != "" {
+	if _, into := state.SplitRenamedSource(held.Name); into != "" {
 		return loc.renamedRestoreTarget(held, into), true
 	}
 	var declared, found *Source
@@ -51,7 +51,7 @@ func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Sour
 	node, subject := "", held.Subject()
 	misplaced := loc.homes.misplacedNodeOfCopy(held)
 	isRedirected := loc.membership.redirectedSuccessors != nil
-	isFoundReadable := found != nil && found.inventoryEntry.Unreadable == ""
+	isFoundReadable := found != nil && found.inventoryEntry.UnreadableReason == ""
 	former := loc.membership.Successor(held.Node, held.NodeID)
 	switch {
 	case misplaced != nil && !isRedirected:
@@ -70,9 +70,9 @@ func (loc *Locator) PlaceOf(b *state.Backup, held state.BackupData) (place *Sour
 	if former != nil && !fitsRestoredConstraints(b, place, loc.membership.Node(node)) {
 		place.Node = former.Declared.Name
 	}
-	place.IsInner = held.Inside != nil || held.OuterPath() != ""
+	place.IsInsideSharedDirectory = held.Inside != nil || held.OuterPath() != ""
 	if v, isOfService := held.ServiceVolume(); isOfService {
-		place.Volume, place.Replaces = v.Named(), &v
+		place.Volume, place.ReplacedAnonymousVolume = v.Named(), &v
 	}
 	return place, node != ""
 }
@@ -89,7 +89,7 @@ func fitsRestoredConstraints(b *state.Backup, place *Source, n *Node) bool {
 		if labels, isListed := b.Opening.Store.NodeLabels[entry.ID]; isListed {
 			entry.Labels = labels
 		}
-		return len(placement.Unfulfilled(&entry, state.OwnConstraints(a.Constraints))) == 0
+		return len(placement.UnsatisfiedConstraints(&entry, state.OwnConstraints(a.Constraints))) == 0
 	})
 }
 
@@ -106,9 +106,9 @@ func (loc *Locator) Presence(b *state.Backup, held state.BackupData) state.Prese
 	}
 	d, placed := loc.PlaceOf(b, held)
 	switch {
-	case d.Replaces != nil && loc.workloads.Application(d.Replaces.Service) == nil:
+	case d.ReplacedAnonymousVolume != nil && loc.workloads.Application(d.ReplacedAnonymousVolume.Service) == nil:
 		return state.Absent
-	case d.Replaces != nil: // each task of the service has a volume at that path
+	case d.ReplacedAnonymousVolume != nil: // each task of the service has a volume at that path
 		return state.Present
 	case len(loc.NodesHolding(b, held)) > 0:
 		return state.Present
@@ -117,21 +117,21 @@ func (loc *Locator) Presence(b *state.Backup, held state.BackupData) state.Prese
 	case !placed || loc.membership.Node(d.Node) == nil:
 		return state.Unknown
 	}
-	return loc.membership.Node(d.Node).Has(d, held)
+	return loc.membership.Node(d.Node).PresenceOf(d, held)
 }
 
 // NodesHolding returns the nodes that still have a backed-up source: the node on which it belongs, or else all nodes to
 // which a discovered volume may have moved.
 func (loc *Locator) NodesHolding(b *state.Backup, held state.BackupData) (list []*Node) {
 	d, _ := loc.PlaceOf(b, held)
-	if n := loc.membership.Node(d.Node); n != nil && n.Has(d, held) == state.Present {
+	if n := loc.membership.Node(d.Node); n != nil && n.PresenceOf(d, held) == state.Present {
 		return []*Node{n}
 	}
 	if !d.Found || d.Kind != schema.DataVolume || b.HoldsPerNode(held) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(loc.membership.Nodes), func(n *Node) bool {
-		return n.Has(d, held) != state.Present
+		return n.PresenceOf(d, held) != state.Present
 	})
 }
 
@@ -148,8 +148,8 @@ const (
 	ContentData
 )
 
-// IsVacant reports whether the volume or path is known to be missing or empty, so that a restore would replace nothing.
-func (c Content) IsVacant() bool { return c == ContentMissing || c == ContentEmpty }
+// IsMissingOrEmpty reports whether the volume or path is known to be missing or empty, so that a restore would replace nothing.
+func (c Content) IsMissingOrEmpty() bool { return c == ContentMissing || c == ContentEmpty }
 
 var pathContents = map[string]Content{
 	state.PathMissing:   ContentMissing,
@@ -207,7 +207,7 @@ func compareRestoresByID(a, b state.HostRestore) int { return strings.Compare(a.
 // RestoresOf returns the records that the node's host has of the restores of a source.
 func (n *Node) RestoresOf(source string) []state.HostRestore {
 	return lists.Filter(n.Host.DataRestores, func(r state.HostRestore) bool {
-		return strings.HasSuffix(r.ID, "."+state.SourceKey(source))
+		return strings.HasSuffix(r.ID, "."+state.SourceKeyOnHost(source))
 	})
 }
 
@@ -219,9 +219,9 @@ func (n *Node) RestoresSince(source string, since time.Time) []state.HostRestore
 	return lists.Filter(n.RestoresOf(source), func(r state.HostRestore) bool { return r.IsDoneSince(since) })
 }
 
-// Has reports whether the node has a source's volume or path. An empty directory counts only if the backed-up copy is
+// PresenceOf reports whether the node has a source's volume or path. An empty directory counts only if the backed-up copy is
 // empty too.
-func (n *Node) Has(s *Source, held state.BackupData) state.Presence {
+func (n *Node) PresenceOf(s *Source, held state.BackupData) state.Presence {
 	switch content := n.Content(s); {
 	case content == ContentUnknown:
 		return state.Unknown
@@ -238,7 +238,7 @@ func (loc *Locator) imagePresence(reference string) state.Presence {
 		switch s := n.Host.Storage; {
 		case s == nil:
 			presence = state.Unknown
-		case s.Resolve(reference) != nil || s.Resolve(state.LocalTag(reference)) != nil:
+		case s.Resolve(reference) != nil || s.Resolve(state.LoadedImageTag(reference)) != nil:
 			return state.Present
 		}
 	}

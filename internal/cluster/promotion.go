@@ -13,10 +13,10 @@ func isUnreachableFromLeader(e state.Engine) bool {
 	return strings.Contains(e.SwarmError, "could not connect to prospective new cluster member")
 }
 
-// AwaitsVote reports whether the node was promoted and has a manager's certificate, but has not been admitted to the
+// AwaitsRaftAdmission reports whether the node was promoted and has a manager's certificate, but has not been admitted to the
 // raft cluster yet. Its engine keeps retrying. It is ready during an attempt, and reports an error only between two
 // attempts.
-func (n *Node) AwaitsVote() bool {
+func (n *Node) AwaitsRaftAdmission() bool {
 	d, e := n.Host.SwarmDir, n.Host.Engine
 	isPromoted := n.Entry != nil && n.Entry.Role == state.RoleManager && !n.Entry.Votes()
 	lacksOnlyLog := d.Role == state.RoleManager && !d.HasRaft && d.Remembers()

@@ -27,7 +27,7 @@ func (dh *DataHomes) isUnconfirmed(h state.DataHome) bool {
 		return false
 	}
 	swarm := dh.Observed.Swarm
-	isApproved := swarm.Owed != nil && state.NamedBy(swarm.Owed.GivenUp, h.ID)
+	isApproved := swarm.Owed != nil && state.AnyPatternMatches(swarm.Owed.GivenUp, h.ID)
 	isRecorded := slices.ContainsFunc(swarm.Homes, func(o state.DataHome) bool {
 		return o.ID == h.ID && (o.Service == h.Service || dh.workloads.Application(o.Service) == nil)
 	})
@@ -41,14 +41,14 @@ func (dh *DataHomes) RecordProblem() *Unmet {
 		return nil
 	}
 	if info := dh.Observed.Swarm.Record; info.IsUnusable() {
-		return UnusableRecord(info)
+		return UnmetForUnusableRecord(info)
 	}
-	return dh.UnconfirmedProblem()
+	return dh.UnconfirmedHomesProblem()
 }
 
-// UnconfirmedProblem returns an unmet goal if new data homes can't be recorded because a repository can't be listed, or
+// UnconfirmedHomesProblem returns an unmet goal if new data homes can't be recorded because a repository can't be listed, or
 // nil.
-func (dh *DataHomes) UnconfirmedProblem() *Unmet {
+func (dh *DataHomes) UnconfirmedHomesProblem() *Unmet {
 	ids := lists.Map(lists.Filter(dh.All().Record(), dh.isUnconfirmed), func(h state.DataHome) string { return h.ID })
 	if len(ids) == 0 {
 		return nil
@@ -66,8 +66,8 @@ const goalReadRecord = "read the state record"
 // release.
 func (u Unmet) IsUnusableRecord() bool { return u.About == Goal{Value: goalReadRecord} }
 
-// UnusableRecord returns the unmet goal for a state record that is unreadable, or was written by a newer release.
-func UnusableRecord(info state.RecordInfo) *Unmet {
+// UnmetForUnusableRecord returns the unmet goal for a state record that is unreadable, or was written by a newer release.
+func UnmetForUnusableRecord(info state.RecordInfo) *Unmet {
 	remedy := "To keep what can be read, and rebuild the rest from the backups and the running services"
 	if info.CopyFrom != "" {
 		remedy = "To replace the record with the copy on " + info.CopyFrom

@@ -122,7 +122,7 @@ func mayBeSuperseded(ms *Membership, q *Quorum, l LeftRecovery, by string) bool 
 // LongBefore tells whether a recovery came before another one by their IDs, whatever the
 // clocks of those who planned them.
 func LongBefore(id, other string) bool {
-	return lineage.BegunAt(other).Sub(lineage.BegunAt(id)) > lineage.MaxOperatorSkew
+	return lineage.EpochStart(other).Sub(lineage.EpochStart(id)) > lineage.MaxOperatorSkew
 }
 
 // describeUnobservedCandidate returns a sentence about an unobserved manager that may have become the new cluster of a

@@ -12,9 +12,9 @@ import (
 // one that NEW names, else the one on which NEW is declared or used, else that of OLD.
 func (loc *Locator) renamedRestoreTarget(held state.BackupData, into string) *Source {
 	_, node, _ := strings.Cut(into, "@")
-	subject := state.SourceSubject(into)
+	subject := state.SourceVolumeOrPath(into)
 	place := newDiscoveredSource(held.Kind, held.Name, subject, cmp.Or(node, loc.onlyNodeWithVolume(subject), held.Node))
-	place.IsInner = held.Inside != nil
+	place.IsInsideSharedDirectory = held.Inside != nil
 	for _, s := range loc.sources.All {
 		isOnNode := s.Node == node || node == "" && !s.Found
 		isNamed := s.Name == into || cmp.Or(s.Volume, s.Path) == subject && isOnNode

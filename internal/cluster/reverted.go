@@ -12,12 +12,12 @@ import (
 // RecoveryBackupOf returns the backup from which a recovery would take a source or an application, or nil.
 func (bh *BackupHistory) RecoveryBackupOf(part string, now time.Time) *state.Backup {
 	application, isApplication := strings.CutPrefix(part, "application.")
-	found := bh.Selector(bh.ObservedRepositories(), now).WithPartial().Likeliest(func(b *state.Backup) bool {
+	found := bh.Selector(bh.ObservedRepositories(), now).WithPartial().NewestOnLikeliestBranch(func(b *state.Backup) bool {
 		if !isApplication {
 			return b.Holds(part) && b.Grade(part).CanStart()
 		}
 		block := bh.Declared.Backup(b.Backup)
-		return block != nil && block.Applications != nil && state.Includes(b.Only, application)
+		return block != nil && block.Applications != nil && state.IncludesApplication(b.Only, application)
 	})
 	if found == nil {
 		return nil
@@ -40,14 +40,14 @@ func (ss *Sources) RevertedParts(now time.Time) []state.RevertedPart {
 		return nil
 	}
 	return lists.Filter(ss.Observed.Swarm.Owed.Reverted, func(part state.RevertedPart) bool {
-		return ss.HasPart(part.ID) && !IsRestorePending(ss.Observed, part.ID) && !ss.history.HasBackupSinceRestore(part, now)
+		return ss.HasSourceOrApplication(part.ID) && !IsRestorePending(ss.Observed, part.ID) && !ss.history.HasBackupSinceRestore(part, now)
 	})
 }
 
-// HasPart reports whether part, written as for the flag -only, names one of the cluster's sources or applications.
-func (ss *Sources) HasPart(part string) bool {
+// HasSourceOrApplication reports whether part, written as for the flag -only, names one of the cluster's sources or applications.
+func (ss *Sources) HasSourceOrApplication(part string) bool {
 	return slices.ContainsFunc(ss.All, func(s *Source) bool { return s.ID() == part }) ||
-		slices.Contains(state.ApplicationParts(ss.ApplicationNames()), part)
+		slices.Contains(state.ApplicationIDs(ss.ApplicationNames()), part)
 }
 
 // RestoredFrom returns the ID of the backup to which a source was reverted since its last backup, or "".

@@ -2,25 +2,25 @@ package cluster
 
 import "github.com/requeen/requeen/internal/state"
 
-// LacksRootBytes reports whether Docker's data root has too little free space for the next files of a raft log.
-func LacksRootBytes(d state.SwarmDir) bool {
+// IsDataRootLowOnSpace reports whether Docker's data root has too little free space for the next files of a raft log.
+func IsDataRootLowOnSpace(d state.SwarmDir) bool {
 	return d.RootTotalBytes > 0 && d.RootFreeBytes >= 0 && d.RootFreeBytes < ExtraRoom
 }
 
-// LacksRootInodes reports whether Docker's data root has almost no free inodes.
-func LacksRootInodes(d state.SwarmDir) bool {
+// IsDataRootLowOnInodes reports whether Docker's data root has almost no free inodes.
+func IsDataRootLowOnInodes(d state.SwarmDir) bool {
 	return d.RootTotalInodes > 0 && d.RootFreeInodes < freeInodes
 }
 
-// LacksInodes reports whether the file system on which the swarm directory is copied has almost no free inodes.
-func LacksInodes(d state.SwarmDir) bool {
+// IsCopyDiskLowOnInodes reports whether the file system on which the swarm directory is copied has almost no free inodes.
+func IsCopyDiskLowOnInodes(d state.SwarmDir) bool {
 	return d.TotalBytes > 0 && d.FreeInode >= 0 && d.FreeInode < freeInodes
 }
 
 // managerRisks returns a clause for each manager that works now, and will fail at its next write or start.
 func (q *Quorum) managerRisks() (list []string) {
 	for _, n := range q.membership.Managers() {
-		if d := n.Host.SwarmDir; LacksRootBytes(d) || LacksRootInodes(d) {
+		if d := n.Host.SwarmDir; IsDataRootLowOnSpace(d) || IsDataRootLowOnInodes(d) {
 			list = append(list, "Docker's disk on "+n.Declared.Name+" is nearly full")
 		}
 		if n.Host.HasLiveRestore() {

@@ -43,27 +43,27 @@ type Source struct {
 	Image              *state.BackupImage
 	Dump               *schema.Dump
 	// File, Shared and Bytes are set only for a discovered source, as in applications.Source.
-	File, Shared bool
-	Bytes        int64
-	Layout       *state.Layout
-	IsAnonymous  bool // the source is an anonymous volume
-	IsInner      bool // the source is inside a directory whose other users keep running during its restore
-	// Replaces is the anonymous volume of a service that is restored to this named volume. It is nil otherwise.
-	Replaces *state.ServiceVolume
+	File, Shared            bool
+	Bytes                   int64
+	Layout                  *state.Layout
+	IsAnonymous             bool // the source is an anonymous volume
+	IsInsideSharedDirectory bool // the source is inside a directory whose other users keep running during its restore
+	// ReplacedAnonymousVolume is the anonymous volume of a service that is restored to this named volume. It is nil otherwise.
+	ReplacedAnonymousVolume *state.ServiceVolume
 
 	// Users and Owned describe whose data the source holds. They are empty if the backup block has no applications
 	// block.
 	Users
-	Owned []state.OwnedPath
+	OwnedPaths []state.OwnedPath
 
 	// Consistency is how the source is kept consistent while it is read.
 	Consistency string // state.DataLive, DataPaused, DataQuiesced or DataCommands
-	// IsAutomatic reports that requeen chooses how to keep the source consistent: by the method of each database in it,
+	// HasAutomaticConsistency reports that requeen chooses how to keep the source consistent: by the method of each database in it,
 	// and by pausing its users.
-	IsAutomatic   bool
-	Pause         time.Duration // the longest time for which users may be paused; 0 for no pause
-	Quiesce       []string
-	Before, After *schema.Command
+	HasAutomaticConsistency bool
+	MaxPause                time.Duration // the longest time for which users may be paused; 0 for no pause
+	Quiesce                 []string
+	Before, After           *schema.Command
 
 	// Incremental and Direct are the backup block's settings for storing the source.
 	Incremental, Direct bool
@@ -72,7 +72,7 @@ type Source struct {
 	IsOptional          bool // the backup is made without the source if the source can't be read
 
 	// Shrinking describes the files in the source that are declared as logs or caches, and so may shrink.
-	Shrinking  applications.Shrinking
+	Shrinking  applications.ShrinkAllowance
 	Durability state.Durability
 
 	inventoryEntry applications.Source // the inventory's entry for a discovered source
@@ -85,7 +85,7 @@ func (s *Source) ID() string { return s.Kind + "." + s.Name }
 func (s *Source) CopyIn(b *state.Backup) *state.BackupData {
 	mayBeRenamed := s.Found && s.Kind != state.DataImage // another image may have had its tag
 	return b.CopyOf(state.BackupData{
-		Kind: s.Kind, Name: s.Name, Node: s.Node, Found: mayBeRenamed, IsLeftBehind: s.IsLeftBehind(),
+		Kind: s.Kind, Name: s.Name, Node: s.Node, Found: mayBeRenamed, IsLeftBehind: s.IsOldCopy(),
 	})
 }
 
@@ -103,10 +103,10 @@ func (ss *Sources) resolveAll() {
 			}
 		}
 		if b.Applications != nil {
-			for _, found := range ss.Inventory().TakenBy(*b) {
+			for _, found := range ss.Inventory().SourcesIncludedBy(*b) {
 				isListed := true
 				if found.IsPruned {
-					found, isListed = found.TakenOver(ss.history.newestOfBlock(b.Name))
+					found, isListed = found.PrunedImageFromBackup(ss.history.newestOfBlock(b.Name))
 				}
 				if s := ss.discoveredSource(b, found); isListed && s.hasFilesOfApplications(b.Included()) {
 					ss.All = append(ss.All, s)
@@ -131,9 +131,9 @@ func newDiscoveredSource(kind, name, subject, node string) *Source {
 
 func (ss *Sources) discoveredSource(b *schema.Backup, found applications.Source) *Source {
 	s := newDiscoveredSource(found.Kind, found.Name, found.Subject, found.Node)
-	s.inventoryEntry, s.File, s.Shared, s.Bytes = found, found.File, found.Shared, found.Bytes
+	s.inventoryEntry, s.File, s.Shared, s.Bytes = found, found.IsFile, found.IsOnNetworkShare, found.Bytes
 	s.Layout = found.Layout()
-	s.IsAnonymous = found.Owner != ""
+	s.IsAnonymous = found.AnonymousVolumeOwner != ""
 	s.Exclude = found.ExcludeFiles
 	s.Timeout = b.Applications.Timeout
 	s.IsOptional = true
@@ -152,7 +152,7 @@ func (ss *Sources) declaredSource(b *schema.Backup, d schema.Data) *Source {
 		Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Dump: d.Dump,
 		Quiesce: d.Quiesce, Before: d.Before, After: d.After,
 		Exclude: d.Exclude, Timeout: d.Timeout, IsOptional: d.OnError == schema.OnErrorContinue,
-		Shrinking: applications.Shrinking{IsWhole: d.MayShrink, Files: d.MayShrinkFiles},
+		Shrinking: applications.ShrinkAllowance{CoversWholeSource: d.MayShrink, FilePatterns: d.MayShrinkFiles},
 	}
 	if d.Dump != nil {
 		if n := cmp.Or(ss.workloads.nodeOfOnlyTask(d.Dump.Service), ss.quorum.PreferredManager()); n != nil {
@@ -172,9 +172,9 @@ func (ss *Sources) applyDefaults(s *Source, b *schema.Backup) {
 	s.Applications = ss.workloads.applicationsOfSource(s)
 	s.Consistency = state.DataLive
 	others := s.Applications[min(1, len(s.Applications)):]
-	if applications.MayBeDivided(state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.Found, OtherApplications: others}) {
-		s.Owned = slices.DeleteFunc(ss.workloads.OwnedPathsIn(s), func(o state.OwnedPath) bool {
-			return state.WithinAny(path.Join(s.Path, o.Path), s.inventoryEntry.NestedPaths())
+	if applications.MayHoldSeveralApplications(state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.Found, OtherApplications: others}) {
+		s.OwnedPaths = slices.DeleteFunc(ss.workloads.OwnedPathsIn(s), func(o state.OwnedPath) bool {
+			return state.IsPathWithinAny(path.Join(s.Path, o.Path), s.inventoryEntry.NestedPaths())
 		})
 	}
 	ss.resolveShrinking(s, b)
@@ -185,9 +185,9 @@ func (ss *Sources) applyDefaults(s *Source, b *schema.Backup) {
 	case s.Before != nil || s.Dump != nil:
 		s.Consistency = state.DataCommands
 	case s.Found || len(s.Applications) > 0:
-		s.IsAutomatic = true
+		s.HasAutomaticConsistency = true
 		if s.Image == nil && b.Applications.PauseMax > 0 {
-			s.Consistency, s.Pause = state.DataPaused, b.Applications.PauseMax
+			s.Consistency, s.MaxPause = state.DataPaused, b.Applications.PauseMax
 		}
 	}
 }
@@ -198,9 +198,9 @@ func (ss *Sources) resolveShrinking(s *Source, b *schema.Backup) {
 		return
 	}
 	data := schema.Data{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path}
-	more := ss.Inventory().ShrinkingOf(data, b.Applications)
-	s.Shrinking.IsWhole = s.Shrinking.IsWhole || more.IsWhole
-	s.Shrinking.Files = slices.Concat(s.Shrinking.Files, more.Files)
+	more := ss.Inventory().ShrinkAllowanceOf(data, b.Applications)
+	s.Shrinking.CoversWholeSource = s.Shrinking.CoversWholeSource || more.CoversWholeSource
+	s.Shrinking.FilePatterns = slices.Concat(s.Shrinking.FilePatterns, more.FilePatterns)
 }
 
 // usesServices reports whether services are stopped for the source, or run a command for it.

@@ -50,7 +50,7 @@ func (dur *DurabilityRules) indexStores() *dataStoreIndex {
 // hasStoreIn reports whether a data store has files in a volume or directory.
 func (x *dataStoreIndex) hasStoreIn(place *Source) bool {
 	for subject := range x.durable {
-		if subject == place.Volume || place.Path != "" && state.Within(subject, place.Path) {
+		if subject == place.Volume || place.Path != "" && state.IsPathWithin(subject, place.Path) {
 			return true
 		}
 	}
@@ -101,9 +101,9 @@ func (x *dataStoreIndex) addBackedUpSource(d *state.BackupData) {
 	if !d.Found || d.Image != nil {
 		return
 	}
-	subject := state.SourceSubject(d.Name)
+	subject := state.SourceVolumeOrPath(d.Name)
 	isCache := func(db state.Database) bool { // a server with an append-only file is paused
-		return database.Named(db.Kind).IsCache && db.Method != state.ByPause && path.Clean(db.Directory) == "."
+		return database.KindByName(db.Kind).IsCache && db.Method != state.ByPause && path.Clean(db.Directory) == "."
 	}
 	hasCache := slices.ContainsFunc(d.Databases, isCache)
 	hasDatabase := len(d.Instances) > 0 || lists.Count(d.Databases, isCache) < len(d.Databases)

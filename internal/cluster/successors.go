@@ -26,18 +26,18 @@ func (ms *Membership) Successor(name, nodeID string) *Node {
 	return ms.Node(name)
 }
 
-// Former is a node as it was at the time of a backup, with the declared node that corresponds to it now.
-type Former struct {
+// FormerNode is a node as it was at the time of a backup, with the declared node that corresponds to it now.
+type FormerNode struct {
 	state.BackupNode
 	Successor *Node
 }
 
 // FormerNodes returns the nodes in a backup that have a successor among the declared nodes. store is the backup's swarm
 // state, or nil if the backup was not opened. A node that the manifest does not name is identified by its hostname.
-func (ms *Membership) FormerNodes(b *state.Backup, store *state.Store) (list []Former) {
+func (ms *Membership) FormerNodes(b *state.Backup, store *state.Store) (list []FormerNode) {
 	for _, n := range nodesOfBackup(b, store) {
 		if successor := ms.Successor(n.Name, n.NodeID); successor != nil {
-			list = append(list, Former{n, successor})
+			list = append(list, FormerNode{n, successor})
 		}
 	}
 	return list
@@ -46,7 +46,7 @@ func (ms *Membership) FormerNodes(b *state.Backup, store *state.Store) (list []F
 // FormerNodesOfSwarm is like FormerNodes, for the restore of a whole swarm, which brings removed nodes back. A node
 // block need not list its predecessor forever: if only one node lacks a successor, the newer node that holds all its
 // data takes its place.
-func (loc *Locator) FormerNodesOfSwarm(b *state.Backup, store *state.Store) []Former {
+func (loc *Locator) FormerNodesOfSwarm(b *state.Backup, store *state.Store) []FormerNode {
 	list := loc.membership.FormerNodes(b, store)
 	lacksSuccessor := func(n state.BackupNode) bool { return loc.membership.Successor(n.Name, n.NodeID) == nil }
 	orphans := lists.Filter(nodesOfBackup(b, store), lacksSuccessor)
@@ -54,10 +54,10 @@ func (loc *Locator) FormerNodesOfSwarm(b *state.Backup, store *state.Store) []Fo
 		return list
 	}
 	holder := loc.holderOfAllData(b, orphans[0].NodeID)
-	if holder == nil || slices.ContainsFunc(list, func(f Former) bool { return f.Successor == holder }) {
+	if holder == nil || slices.ContainsFunc(list, func(f FormerNode) bool { return f.Successor == holder }) {
 		return list
 	}
-	return append(list, Former{orphans[0], holder})
+	return append(list, FormerNode{orphans[0], holder})
 }
 
 // nodesOfBackup returns each node that a backup's manifest or swarm state lists, once. store may be nil.
@@ -107,7 +107,7 @@ func (loc *Locator) holderOfAllData(b *state.Backup, nodeID string) *Node {
 // belongs on the named node.
 func (loc *Locator) hasOtherCopyForNode(b *state.Backup, held state.BackupData, node string) bool {
 	return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
-		isCopy := o.Kind == held.Kind && o.Name != held.Name && state.SourceSubject(o.Name) == state.SourceSubject(held.Name)
+		isCopy := o.Kind == held.Kind && o.Name != held.Name && state.SourceVolumeOrPath(o.Name) == state.SourceVolumeOrPath(held.Name)
 		if !isCopy || o.Missing || loc.homes.IsOldCopy(b, o) {
 			return false
 		}

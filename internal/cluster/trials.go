@@ -34,7 +34,7 @@ func (c *Cluster) NewestBackupBySwarmCopy() (newest *state.Backup) {
 	}
 	l, live := c.Recoveries.lineageWithTrials(), c.Observed.Swarm.Epoch
 	for _, b := range c.History.Manifests() {
-		isSince := b.TakenAt.After(l[live].Last) && b.TakenAt.After(lineage.BegunAt(live))
+		isSince := b.TakenAt.After(l[live].LastBackupAt) && b.TakenAt.After(lineage.EpochStart(live))
 		isOfCopy := isSince && b.Epoch != live && c.Recoveries.ranOnOtherHosts(l, b.Epoch)
 		if isOfCopy && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
 			newest = &b
@@ -43,9 +43,9 @@ func (c *Cluster) NewestBackupBySwarmCopy() (newest *state.Backup) {
 	return newest
 }
 
-// BesideOldManagers returns advice on how to move to new hosts, or test a recovery on them, while undeclared managers
+// RunningOldManagersAdvice returns advice on how to move to new hosts, or test a recovery on them, while undeclared managers
 // still run at the addresses.
-func BesideOldManagers(addresses []string) string {
+func RunningOldManagersAdvice(addresses []string) string {
 	routes := lists.Map(addresses, func(address string) string {
 		return "ip route add unreachable " + state.HostOf(address)
 	})

@@ -16,7 +16,7 @@ type UncheckedNodes struct {
 
 // GroupUnchecked groups nodes whose application data was not observed by the remedy that applies to them.
 func (ms *Membership) GroupUnchecked(names []string) (groups []UncheckedNodes) {
-	for _, alike := range words.Alike(names, func(name string) string { return uncheckedRemedy(ms.Node(name), "") }) {
+	for _, alike := range words.GroupBy(names, func(name string) string { return uncheckedRemedy(ms.Node(name), "") }) {
 		n := ms.Node(alike[0])
 		group := UncheckedNodes{Names: alike, Remedy: uncheckedRemedy(n, words.Some(alike))}
 		if len(alike) == 1 && n != nil && n.Host.Looked != state.Present && !n.Declared.Connection.None {
@@ -36,8 +36,8 @@ func uncheckedRemedy(n *Node, names string) string {
 		return "Declare a connection for " + names + "."
 	case n.Host.Looked == state.Present:
 		return "Check that Docker is running on " + names + ", and that it responds."
-	case n.Host.Problem != nil && n.ReachRemedy() != diag.Remedy(diag.HostUnreachable):
-		return n.ReachRemedy()
+	case n.Host.Problem != nil && n.UnreachableHostRemedy() != diag.Remedy(diag.HostUnreachable):
+		return n.UnreachableHostRemedy()
 	}
 	return "Check that SSH reaches " + names + "."
 }

@@ -33,7 +33,7 @@ func (dr *Drift) unobservedNodeDifferences(n *Node) []Unmet {
 		reason = "The swarm has no node with the address or the name of " + name + ", and its host can't be checked: "
 	}
 	remedy := fmt.Sprintf("If %s is gone for good, remove its node block. Otherwise it joins once SSH works. %s",
-		name, n.ReachRemedy())
+		name, n.UnreachableHostRemedy())
 	u := notInSwarmDifference(n, reason+words.Sentence(n.Host.Problem.Text), remedy)
 	u.Because = n.Cause(HostProblem)
 	return []Unmet{u}
@@ -50,7 +50,7 @@ func (dr *Drift) wasRemovedAsDead(n *Node) bool {
 	var takenAt time.Time
 	for _, r := range dr.Observed.Repositories {
 		for _, b := range r.Backups {
-			listed := lists.Pointer(b.Nodes, func(o *state.BackupNode) bool { return o.Name == n.Declared.Name })
+			listed := lists.FindPointer(b.Nodes, func(o *state.BackupNode) bool { return o.Name == n.Declared.Name })
 			if listed != nil && !b.TakenAt.Before(takenAt) {
 				newest, takenAt = listed, b.TakenAt
 			}
@@ -59,8 +59,8 @@ func (dr *Drift) wasRemovedAsDead(n *Node) bool {
 	return newest != nil && (newest.Address == "" || newest.Address == n.Declared.Address)
 }
 
-// ReachRemedy returns the remedy for a node whose host can't be checked.
-func (n *Node) ReachRemedy() string {
+// UnreachableHostRemedy returns the remedy for a node whose host can't be checked.
+func (n *Node) UnreachableHostRemedy() string {
 	problem := n.Host.Problem
 	if problem == nil {
 		return diag.Remedy(diag.HostUnreachable)

@@ -33,7 +33,7 @@ func (w *Workloads) DatabaseLostByStop(service string) *AnonymousDatabase {
 // DatabasesInNoSource returns the databases whose files are in no volume or directory that could be backed up. For a
 // host where the search for databases has failed, it uses the findings of the newest backups.
 func (ss *Sources) DatabasesInNoSource() []state.Database {
-	list := slices.Clone(ss.Inventory().Homeless)
+	list := slices.Clone(ss.Inventory().DatabasesWithoutVolume)
 	for _, h := range lists.Filter(ss.Observed.Hosts, hasUnknownDatabases) {
 		newest := applications.NewestBackups(ss.Observed.Cluster, ss.Observed.OwnRepositories())
 		runsHere := func(db state.Database) bool { return len(unsearchedContainers(h, db.Name)) > 0 }

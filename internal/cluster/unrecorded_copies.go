@@ -65,7 +65,7 @@ func (bh *BackupHistory) hasBackedUpOldCopy(id string, n *Node) bool {
 // MayHaveCurrentCopy reports whether a reachable host may still have the current copy of a volume or directory. It
 // works without a running swarm.
 func (dh *DataHomes) MayHaveCurrentCopy(h state.DataHome) bool {
-	place := PlaceNamed(h.ID)
+	place := SourceFromID(h.ID)
 	return slices.ContainsFunc(binding.FromRecord(h).Copies, func(home binding.Copy) bool {
 		return home.Role == binding.Home && slices.ContainsFunc(dh.membership.Nodes, func(n *Node) bool {
 			isSeenOnOwnDisk := n.Host.Storage != nil && n.Content(place) != ContentUnknown && IsOnOwnDisk(n.Host.Storage, place)

@@ -14,7 +14,7 @@ func (ss *Sources) StartFirstWarnings() (list []state.Problem) {
 	}
 	for _, s := range ss.Inventory().Sources {
 		for _, db := range s.Databases {
-			sharesFiles := db.Kind != state.SQLite && s.Owner == "" // a new task gets a new anonymous volume
+			sharesFiles := db.Kind != state.SQLite && s.AnonymousVolumeOwner == "" // a new task gets a new anonymous volume
 			if a := ss.workloads.Application(db.Name); a != nil && a.StartsFirst && sharesFiles {
 				list = lists.AppendNew(list, state.Problem{Code: diag.DatabaseStartsFirst,
 					Text: "A deployment can corrupt " + db.Words() +

@@ -30,7 +30,7 @@ func (ss *Sources) declaredUsers(d schema.Data) (u Users) {
 	alone := schema.Backup{Data: []schema.Data{d}}
 	var databases []state.Database
 	for _, s := range ss.Inventory().Sources {
-		if s.DeclaredIn(alone) == nil {
+		if s.DeclaringBlock(alone) == nil {
 			continue
 		}
 		u.Services = lists.AppendNew(u.Services, s.Services...)
@@ -131,7 +131,7 @@ func (w *Workloads) containerNamed(name, node string) (found *state.LocalContain
 			continue
 		}
 		hasName := func(o *state.LocalContainer) bool { return o.Name == name }
-		found = cmp.Or(lists.Pointer(n.Host.Storage.Containers, hasName), found)
+		found = cmp.Or(lists.FindPointer(n.Host.Storage.Containers, hasName), found)
 	}
 	return found
 }
@@ -139,10 +139,10 @@ func (w *Workloads) containerNamed(name, node string) (found *state.LocalContain
 // CrashingUsers returns the services and containers that use a source and should be running, but have exited with an
 // error.
 func (w *Workloads) CrashingUsers(d *Source) []string {
-	services := lists.Filter(d.Services, func(name string) bool { return health.Service(w.Observed, name).HasCrashed })
+	services := lists.Filter(d.Services, func(name string) bool { return health.JudgeService(w.Observed, name).HasCrashed })
 	return slices.Concat(services, lists.Filter(d.Containers, func(name string) bool {
 		container := w.containerNamed(name, d.Node)
-		return container != nil && health.Container(d.Node, *container).HasCrashed
+		return container != nil && health.JudgeContainer(d.Node, *container).HasCrashed
 	}))
 }
 

@@ -50,7 +50,7 @@ func (q *Quorum) findVoters() []*Voter {
 	} else {
 		for i := range q.Observed.Swarm.Nodes {
 			m := &q.Observed.Swarm.Nodes[i]
-			if n := q.membership.NodeByEntryID(m.ID); IsVoter(m) && (n == nil || !n.AwaitsVote()) {
+			if n := q.membership.NodeByEntryID(m.ID); IsVoter(m) && (n == nil || !n.AwaitsRaftAdmission()) {
 				list = append(list, &Voter{ID: m.ID, Node: q.membership.NodeByEntryID(m.ID), Entry: m, Up: m.Reachable(),
 					Leader: m.Leader})
 			}

@@ -45,10 +45,10 @@ func (r *Repository) writeAbsenceRecord(ctx context.Context, a state.Absence) er
 	return store.WriteAll(ctx, r.store, r.absenceKey(a), []byte(a.Cause+"\n"))
 }
 
-// NoteRemoval records in the repository that requeen has removed a backup, so that no machine reports it as lost.
+// RecordBackupRemoval records in the repository that requeen has removed a backup, so that no machine reports it as lost.
 // failure is the removal's error; if it is not nil, the record is written only if the backup is really gone. A failure
 // to write the record is ignored, because it causes at most a false alarm.
-func (r *Repository) NoteRemoval(ctx context.Context, id, cause string, failure error) {
+func (r *Repository) RecordBackupRemoval(ctx context.Context, id, cause string, failure error) {
 	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
 	if failure != nil {

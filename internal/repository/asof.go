@@ -19,9 +19,9 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// LeftOut is the value of Options.AsOf that makes a repository appear empty. It keeps a recovery from using the
+// AsOfEmptyView is the value of Options.AsOf that makes a repository appear empty. It keeps a recovery from using the
 // repository's current content, which may include backups that an intruder has made.
-const LeftOut = "none"
+const AsOfEmptyView = "none"
 
 // errAsOfIsReadOnly is the error for any attempt to change a repository that was opened with -as-of.
 var errAsOfIsReadOnly = repoerr.Plain("-as-of is read-only", "run it without -as-of", syscall.EROFS)
@@ -51,8 +51,8 @@ func newAsOfStore(live store.Store, o Options) store.Store {
 func (asOfStore) Create(context.Context, string) (store.Writer, error) { return nil, errAsOfIsReadOnly }
 func (asOfStore) CreateOnce(context.Context, string, []byte) error     { return errAsOfIsReadOnly }
 func (asOfStore) Remove(context.Context, string) error                 { return errAsOfIsReadOnly }
-func (asOfStore) Settle(context.Context, string) error                 { return errAsOfIsReadOnly }
-func (asOfStore) Tidy(context.Context, string) error                   { return errAsOfIsReadOnly }
+func (asOfStore) SyncDirectory(context.Context, string) error          { return errAsOfIsReadOnly }
+func (asOfStore) RemoveEmptyDirectory(context.Context, string) error   { return errAsOfIsReadOnly }
 
 func (p asOfStore) List(ctx context.Context, prefix string) ([]store.Object, error) {
 	if prefix == p.opts.Cluster+"/"+layout.LockDir+"/" {
@@ -67,10 +67,10 @@ func (p asOfStore) List(ctx context.Context, prefix string) ([]store.Object, err
 }
 
 // noBackupsAsOfError returns the error for an -as-of view that contains no backups. It returns nil if AsOf is unset or
-// LeftOut.
+// AsOfEmptyView.
 func (o Options) noBackupsAsOfError() error {
 	switch {
-	case o.AsOf == "" || o.AsOf == LeftOut:
+	case o.AsOf == "" || o.AsOf == AsOfEmptyView:
 		return nil
 	case path.IsAbs(o.AsOf):
 		return o.newAsOfError("the snapshot "+o.AsOf+" holds no backup",
@@ -102,7 +102,7 @@ var asOfListingCache onceCache[map[string]store.Version]
 // directory as key. It lists no more than that directory, because the credentials may be restricted to it.
 func (v bucketVersionsStore) versionsInTopDirectory(ctx context.Context, key string) (map[string]store.Version, error) {
 	bucket, ok := v.Store.(store.Versioned)
-	if !ok || v.opts.AsOf == LeftOut {
+	if !ok || v.opts.AsOf == AsOfEmptyView {
 		return nil, nil
 	}
 	top := strings.SplitAfter(key, "/")[0]
@@ -113,7 +113,7 @@ func (v bucketVersionsStore) versionsInTopDirectory(ctx context.Context, key str
 		for key, versions := range all {
 			hasVersions = hasVersions || showsVersioning(versions)
 			i := slices.IndexFunc(versions, func(o store.Version) bool { return o.Modified.Unix() <= v.asOf.Unix() })
-			if i >= 0 && !versions[i].IsDeletion {
+			if i >= 0 && !versions[i].IsDeleteMarker {
 				then[key] = versions[i]
 			}
 		}
@@ -131,7 +131,7 @@ func showsVersioning(versions []store.Version) bool {
 	if len(versions) > 1 {
 		return true
 	}
-	return versions[0].ID != store.Unversioned && versions[0].ID != ""
+	return versions[0].ID != store.NullVersionID && versions[0].ID != ""
 }
 
 // explainPermissionError replaces a permission error with one that names the S3 permissions for reading old versions.
@@ -172,7 +172,7 @@ func (v bucketVersionsStore) List(ctx context.Context, prefix string) (objects [
 	return objects, err
 }
 
-func (v bucketVersionsStore) Names(ctx context.Context, prefix string) ([]string, error) {
+func (v bucketVersionsStore) ListNames(ctx context.Context, prefix string) ([]string, error) {
 	objects, err := v.List(ctx, prefix)
 	names := map[string]bool{}
 	for _, o := range objects {

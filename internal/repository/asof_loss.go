@@ -25,16 +25,16 @@ const (
 	recentBackupMaxAge = 2 * time.Hour
 )
 
-// TimeBeforeLoss returns the time to pass to -as-of in order to see the backups that a versioned bucket has lost. It
+// AsOfTimeBeforeLoss returns the time to pass to -as-of in order to see the backups that a versioned bucket has lost. It
 // returns "" if the bucket has no old versions of lost backups. A backup that requeen has removed, or whose loss the
 // user has accepted, does not count as lost.
-func (r *Repository) TimeBeforeLoss(ctx context.Context) string {
+func (r *Repository) AsOfTimeBeforeLoss(ctx context.Context) string {
 	return timeBeforeLoss(ctx, r.store, r.clusterPrefix(), r.clock.Now(), r.ListWithAbsences)
 }
 
-// TimeBeforeEmptied returns the time to pass to -as-of for a bucket URL under which no cluster has any backups left. It
+// AsOfTimeBeforeEmptied returns the time to pass to -as-of for a bucket URL under which no cluster has any backups left. It
 // returns "" if the bucket has no old versions of backups.
-func TimeBeforeEmptied(ctx context.Context, url string) string {
+func AsOfTimeBeforeEmptied(ctx context.Context, url string) string {
 	s, err := openStore(Options{URL: url})
 	if err != nil {
 		return ""
@@ -77,9 +77,9 @@ func timeBeforeLoss(
 	stored, changed, isDeleted := map[string]time.Time{}, map[string]time.Time{}, map[string]bool{}
 	for key, versions := range all {
 		id, first := path.Base(path.Dir(key)), versions[len(versions)-1]
-		isKept := !first.IsDeletion && (len(versions) > 1 || first.ID != store.Unversioned)
+		isKept := !first.IsDeleteMarker && (len(versions) > 1 || first.ID != store.NullVersionID)
 		if taken, err := layout.ParseID(id); err == nil && path.Base(key) == layout.ManifestName && isKept {
-			isDeleted[id] = versions[0].IsDeletion
+			isDeleted[id] = versions[0].IsDeleteMarker
 			stored[id] = first.Modified
 			changed[id] = versions[0].Modified
 			if first.Modified.IsZero() {

@@ -65,7 +65,7 @@ func TestPastChoosesVersions(t *testing.T) {
 			t.Errorf("%s is %q, %v; want %q", key, have, err, want)
 		}
 	}
-	if names, err := s.Names(t.Context(), "prod/"); !slices.Equal(names, []string{"deleted", "lock", "overwritten", "twice"}) {
+	if names, err := s.ListNames(t.Context(), "prod/"); !slices.Equal(names, []string{"deleted", "lock", "overwritten", "twice"}) {
 		t.Errorf("the names are %q, %v", names, err)
 	}
 	if locks, err := s.List(t.Context(), "prod/lock/"); len(locks) > 0 || err != nil {
@@ -76,7 +76,7 @@ func TestPastChoosesVersions(t *testing.T) {
 			t.Errorf("a change ends with %v", err)
 		}
 	}
-	if _, isShared := store.As[store.Shared](s); isShared {
+	if _, isShared := store.As[store.DirectWritable](s); isShared {
 		t.Error("a host could read the present")
 	}
 }
@@ -133,7 +133,7 @@ func TestTimeBeforeLoss(t *testing.T) {
 			id := at(f.stored).Format(state.IDTime) + "-000000"
 			versions := []store.Version{{ID: "a", Object: store.Object{Modified: at(f.stored)}}}
 			if f.changed > 0 {
-				versions = slices.Insert(versions, 0, store.Version{ID: "b", Object: store.Object{Modified: at(f.changed)}, IsDeletion: f.now == "gone" || f.now == "vanished" || f.now == "removed"})
+				versions = slices.Insert(versions, 0, store.Version{ID: "b", Object: store.Object{Modified: at(f.changed)}, IsDeleteMarker: f.now == "gone" || f.now == "vanished" || f.now == "removed"})
 			}
 			history.all["prod/"+id+"/manifest.json"] = versions
 			switch f.now {

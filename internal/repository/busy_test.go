@@ -18,11 +18,11 @@ import (
 func TestAStorageThatIsBusyForSomeSecondsIsAskedAgain(t *testing.T) {
 	defer func(d time.Duration) { object.Pause = d }(object.Pause)
 	object.Pause = time.Millisecond
-	server := &storetest.S3Objects{Objects: map[string][]byte{}}
+	server := &storetest.FakeS3Server{Objects: map[string][]byte{}}
 	var asked atomic.Int32
 	r := s3Server(t, func(w http.ResponseWriter, q *http.Request) {
 		if asked.Add(1) <= 5 {
-			storetest.S3Refusal(503, "SlowDown")(w, q)
+			storetest.S3ErrorHandler(503, "SlowDown")(w, q)
 			return
 		}
 		server.ServeHTTP(w, q)

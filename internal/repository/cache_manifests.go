@@ -10,9 +10,9 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Manifests caches the manifest files that a run has read. A manifest is read again if a listing shows a different size
+// ManifestCache caches the manifest files that a run has read. A manifest is read again if a listing shows a different size
 // or modification time. The zero value is ready to use, and is safe for concurrent use.
-type Manifests struct {
+type ManifestCache struct {
 	mu               sync.Mutex
 	contentByVersion map[manifestVersion][]byte
 	bytes            int

@@ -128,7 +128,7 @@ func (r *Repository) addChecks(ctx context.Context, b *state.Backup, id string, 
 
 // readNote returns the checks in a note. A corrupt note counts as damage until a later check finds the backup whole.
 func (r *Repository) readNote(ctx context.Context, o store.Object) (c laterChecks, _ error) {
-	data, err := store.ReadAll(ctx, r.store, o.Key, store.RecordLimit)
+	data, err := store.ReadAll(ctx, r.store, o.Key, store.MaxRecordSize)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && len(data) == 0: // see dropNotes: the manifest has it by now
 		return c, nil

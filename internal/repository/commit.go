@@ -50,11 +50,11 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 	if err := w.complete(ctx); err != nil {
 		return err
 	}
-	if err := r.store.Settle(ctx, prefix); err != nil {
+	if err := r.store.SyncDirectory(ctx, prefix); err != nil {
 		return err
 	}
 	if len(sharedObjects(w.stored)) > 0 {
-		if err := r.store.Settle(ctx, r.sharedPrefix()); err != nil {
+		if err := r.store.SyncDirectory(ctx, r.sharedPrefix()); err != nil {
 			return err
 		}
 	}
@@ -64,7 +64,7 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 		err = r.sameBytes(ctx, key, data)
 	}
 	if err == nil {
-		err = r.store.Settle(ctx, prefix)
+		err = r.store.SyncDirectory(ctx, prefix)
 	}
 	if err == nil {
 		r.clearUploadingMarks(ctx, w.stored)
@@ -80,7 +80,7 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 
 // complete looks once more that what was put, and nothing else of a backup, is there.
 func (w *Writer) complete(ctx context.Context) error {
-	store.Refresh(ctx, w.repo.store, w.repo.clusterPrefix())
+	store.RefreshCachedListing(ctx, w.repo.store, w.repo.clusterPrefix())
 	if err := w.lostLock(ctx); err != nil {
 		return err
 	}

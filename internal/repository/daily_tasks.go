@@ -5,12 +5,12 @@ import (
 	"path/filepath"
 )
 
-// Upkeep is the path of a local directory that records which daily maintenance tasks, such as pruning, are done for
+// DailyTaskDir is the path of a local directory that records which daily maintenance tasks, such as pruning, are done for
 // today. Schedules with several runs a day use it. If it is "", every task is due in every run.
-type Upkeep string
+type DailyTaskDir string
 
-// Copies returns the subdirectory in which store.Cached keeps local copies of a bucket's objects, or "" if u is "".
-func (u Upkeep) Copies() string {
+// ObjectCacheDir returns the subdirectory in which store.Cached keeps local copies of a bucket's objects, or "" if u is "".
+func (u DailyTaskDir) ObjectCacheDir() string {
 	if u == "" {
 		return ""
 	}
@@ -18,7 +18,7 @@ func (u Upkeep) Copies() string {
 }
 
 // reset makes all daily tasks due again.
-func (u Upkeep) reset() {
+func (u DailyTaskDir) reset() {
 	records, _ := os.ReadDir(string(u)) // the path "" yields no records
 	for _, record := range records {
 		if !record.IsDir() {

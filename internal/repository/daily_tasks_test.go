@@ -32,8 +32,8 @@ func TestACopyIsUsedOnlyForAnUnchangedObject(t *testing.T) {
 		for _, file := range copies() { // the file system's clock is coarse
 			succeeds(t, os.Chtimes(file, time.Time{}, time.Now()))
 		}
-		s := store.Cached(bucket, dir)
-		store.Refresh(ctx, s, "prod/")
+		s := store.WithCache(bucket, dir)
+		store.RefreshCachedListing(ctx, s, "prod/")
 		return s
 	}
 	reads := func(s store.Store, want string, downloads int) {
@@ -46,7 +46,7 @@ func TestACopyIsUsedOnlyForAnUnchangedObject(t *testing.T) {
 	write(bucket, "one")
 	reads(nextRun(), "one", 1)
 	reads(nextRun(), "one", 0)
-	reads(store.Cached(bucket, dir), "one", 1) // without a listing
+	reads(store.WithCache(bucket, dir), "one", 1) // without a listing
 	succeeds(t, os.WriteFile(copies()[0], []byte("bad"), 0o600))
 	reads(nextRun(), "one", 1)
 	s := nextRun()
@@ -62,7 +62,7 @@ func TestACachedStoreShowsALostLock(t *testing.T) {
 	r, _ := newRepository(t)
 	other := *r
 	other.store = newMemoryStore("place/")
-	r.store = store.Cached(other.store, t.TempDir())
+	r.store = store.WithCache(other.store, t.TempDir())
 	held, err := r.Lock().Acquire(ctx, lock.Options{})
 	succeeds(t, err)
 	w, err := r.Create(ctx, testID)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestWhereAHostsResticFindsTheStorage(t *testing.T) {
-	storetest.S3Credentials(t)
+	storetest.SetFakeS3Credentials(t)
 	const connection = "AZURE_STORAGE_CONNECTION_STRING=DefaultEndpointsProtocol=https;AccountName=shop;AccountKey=a2V5;EndpointSuffix="
 	for _, c := range []struct{ url, variable, want string }{
 		{"s3://bucket/a?region=eu-west-1", "", "s3:https://s3.eu-west-1.amazonaws.com/bucket/a/prod.restic/db"},
@@ -31,7 +31,7 @@ func TestWhereAHostsResticFindsTheStorage(t *testing.T) {
 			s, err := openStore(Options{URL: c.url})
 			succeeds(t, err)
 			defer func() { _ = s.Close() }()
-			shared, _ := store.As[store.Shared](s)
+			shared, _ := store.As[store.DirectWritable](s)
 			settings, err := shared.ResticSettings(ctx, "prod.restic/db")
 			if got := settings[store.ResticRepository]; got != c.want && (err == nil || !strings.Contains(err.Error(), c.want)) {
 				t.Errorf("%q, %v; want %q", got, err, c.want)

@@ -23,5 +23,5 @@ func (r *Repository) Room(ctx context.Context) *state.Room {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return files.Room(ctx)
+	return files.DiskSpace(ctx)
 }

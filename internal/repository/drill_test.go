@@ -15,21 +15,21 @@ import (
 func TestDrillsAreNoted(t *testing.T) {
 	plain, _ := newRepository(t)
 	retained, _, f := retainedRuns(t)
-	f.At = f.At.Add(time.Hour)
+	f.Now = f.Now.Add(time.Hour)
 	for _, r := range []*Repository{plain, retained} {
 		storedIn(t, r)
 		for _, d := range []state.Drill{
-			{At: f.At, Node: "w1", EngineVersion: "28.5.2", Took: 2 * time.Second},
-			{At: f.At.Add(time.Hour), Node: "w2", Problem: "node n1 is not in the swarm",
+			{At: f.Now, Node: "w1", EngineVersion: "28.5.2", Took: 2 * time.Second},
+			{At: f.Now.Add(time.Hour), Node: "w2", Problem: "node n1 is not in the swarm",
 				Data: []state.DrillData{{Source: "volume.app", Problem: "bad", Said: "a customer's name"}}},
-			{At: f.At.Add(time.Minute), Node: "late"},
+			{At: f.Now.Add(time.Minute), Node: "late"},
 		} {
 			if err := r.RecordDrill(ctx, testID, d); err != nil {
 				t.Fatal(err)
 			}
-			f.At = f.At.Add(time.Second) // each has an object of its own
+			f.Now = f.Now.Add(time.Second) // each has an object of its own
 		}
-		f.At = f.At.Add(-3 * time.Second)
+		f.Now = f.Now.Add(-3 * time.Second)
 		list, err := r.List(ctx)
 		if err != nil || len(list) != 1 || list[0].Checked == nil || list[0].Checked.Drill == nil {
 			t.Fatalf("%+v, %v", list, err)
@@ -37,7 +37,7 @@ func TestDrillsAreNoted(t *testing.T) {
 		if d := list[0].Checked.Drill.Data; len(d) != 1 || d[0].Problem != "bad" || d[0].Said != "" {
 			t.Errorf("the manifest says of the data: %+v", d)
 		}
-		if c := list[0].Checked; c.Drill.Node != "w2" || c.Drill.Whole() || !c.Boot.Equal(f.At.Add(time.Minute)) || !c.Raft.Equal(c.Boot) || !c.Plan.IsZero() {
+		if c := list[0].Checked; c.Drill.Node != "w2" || c.Drill.Whole() || !c.Boot.Equal(f.Now.Add(time.Minute)) || !c.Raft.Equal(c.Boot) || !c.Plan.IsZero() {
 			t.Errorf("%+v, %+v", c, c.Drill)
 		}
 	}

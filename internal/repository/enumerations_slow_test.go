@@ -153,7 +153,7 @@ func TestEveryFaultWhileSweeping(t *testing.T) {
 		if err := r.VerifyObjects(ctx, testID); err != nil {
 			t.Error(err)
 		}
-		if names, err := healthy.Names(ctx, "prod/"); err != nil || len(names) != 1 {
+		if names, err := healthy.ListNames(ctx, "prod/"); err != nil || len(names) != 1 {
 			t.Errorf("%v, %v", names, err)
 		}
 	})

@@ -84,8 +84,8 @@ func (f *faulty) Remove(ctx context.Context, key string) error {
 	return f.do("remove "+path.Base(key), func() error { return f.Store.Remove(ctx, key) })
 }
 
-func (f *faulty) Settle(ctx context.Context, prefix string) error {
-	return f.do("settle", func() error { return f.Store.Settle(ctx, prefix) })
+func (f *faulty) SyncDirectory(ctx context.Context, prefix string) error {
+	return f.do("settle", func() error { return f.Store.SyncDirectory(ctx, prefix) })
 }
 
 func (f *faulty) CreateOnce(ctx context.Context, key string, data []byte) error {

@@ -38,8 +38,8 @@ func isInNodeResticRepository(o state.StoredObject) bool {
 	return strings.HasPrefix(o.Snapshot.Repository, nodeRepositoryKind+"-")
 }
 
-// Folder returns the name of the top-level directory that holds a source in a restic snapshot.
-func Folder(d state.BackupData) string {
+// SnapshotFolderName returns the name of the top-level directory that holds a source in a restic snapshot.
+func SnapshotFolderName(d state.BackupData) string {
 	return strings.TrimSuffix(state.DataArchive(d.Kind, d.Name), ".tar")
 }
 
@@ -74,19 +74,19 @@ func shortFingerprint(texts ...string) string {
 	return hex.EncodeToString(sum[:4])
 }
 
-// PasswordName returns the name of the file in which a host keeps its node's restic password. The name depends on the
+// HostPasswordFileName returns the name of the file in which a host keeps its node's restic password. The name depends on the
 // recipients, so changing them leads to a new password: a replaced identity knows the old password, and must not open
 // new backups.
-func (r *Repository) PasswordName(node string) string {
+func (r *Repository) HostPasswordFileName(node string) string {
 	publicKeys := slices.Sorted(slices.Values(r.recipients.Texts))
 	return nodeResticNamePrefix(node) + shortFingerprint(append([]string{r.cluster}, publicKeys...)...)
 }
 
-// Password returns the restic password for a host that has none stored. nodes lists the host's node, followed by the
+// ReuseOrCreateResticPassword returns the restic password for a host that has none stored. nodes lists the host's node, followed by the
 // nodes that it replaces. The password of their newest backup is reused if the identity can decrypt it, as after a
 // recovery or a move. Otherwise a new one is generated. A restic repository belongs to the node that wrote to it last,
 // regardless of its name.
-func (r *Repository) Password(ctx context.Context, nodes ...string) string {
+func (r *Repository) ReuseOrCreateResticPassword(ctx context.Context, nodes ...string) string {
 	all, err := r.readableBackupsNewestFirst(ctx)
 	if err != nil { // the next write reports the storage's failure
 		return restic.NewPassword()
@@ -162,14 +162,14 @@ func (r *Repository) decodePassword(
 
 // Incremental is one node's restic repository, opened for adding snapshots.
 type Incremental struct {
-	// Parent is the ID of the repository's snapshot in the newest backup, or "" if there is none. restic reads only the
+	// ParentSnapshotID is the ID of the repository's snapshot in the newest backup, or "" if there is none. restic reads only the
 	// files that differ from this snapshot.
-	Parent string
-	// IsDirect makes a backup hand the storage's credentials to the host, which then uploads directly and has all their
+	ParentSnapshotID string
+	// HostUploadsDirectly makes a backup hand the storage's credentials to the host, which then uploads directly and has all their
 	// permissions.
-	IsDirect bool
-	// IsOneOfMany is set if other hosts upload at the same time. Packs are then spooled to disk to save memory.
-	IsOneOfMany bool
+	HostUploadsDirectly bool
+	// OtherHostsUploadConcurrently is set if other hosts upload at the same time. Packs are then spooled to disk to save memory.
+	OtherHostsUploadConcurrently bool
 
 	repo          *Repository
 	node          string
@@ -183,7 +183,7 @@ type Incremental struct {
 func (r *Repository) OpenIncremental(ctx context.Context, node, password string) (*Incremental, error) {
 	if !restic.IsPassword(password) {
 		return nil, fmt.Errorf("the password that %s keeps for restic is damaged: remove /var/lib/requeen/restic/%s there",
-			node, r.PasswordName(node))
+			node, r.HostPasswordFileName(node))
 	}
 	in := &Incremental{
 		repo: r, node: node, newNamePrefix: nodeResticNamePrefix(node) + shortFingerprint(password) + ".",
@@ -197,7 +197,7 @@ func (r *Repository) OpenIncremental(ctx context.Context, node, password string)
 
 func (in *Incremental) openOrCreate(ctx context.Context) error {
 	r := in.repo
-	names, err := r.store.Names(ctx, r.resticPrefix())
+	names, err := r.store.ListNames(ctx, r.resticPrefix())
 	if err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func (in *Incremental) openOrCreate(ctx context.Context) error {
 // progress.
 func (in *Incremental) createResticRepository(ctx context.Context, at time.Time) error {
 	in.resticName = in.newNamePrefix + layout.NewID(at, rand.Reader)
-	in.Parent = ""
+	in.ParentSnapshotID = ""
 	in.restic = in.repo.resticRepository(in.resticName, in.restic.Password)
 	if err := in.restic.Create(ctx); err != nil {
 		return err
@@ -229,14 +229,14 @@ func (in *Incremental) createResticRepository(ctx context.Context, at time.Time)
 	return in.restic.SetMark(ctx, restic.MarkUploading, in.node)
 }
 
-// Serve lets the restic that run starts on a host add one snapshot, and returns that snapshot. Unless IsDirect is set,
+// ServeBackup lets the restic that run starts on a host add one snapshot, and returns that snapshot. Unless HostUploadsDirectly is set,
 // that restic sees only the snapshot parent, and can't delete anything.
-func (in *Incremental) Serve(ctx context.Context, parent string, run restic.RemoteRunner) (state.Snapshot, error) {
+func (in *Incremental) ServeBackup(ctx context.Context, parent string, run restic.RemoteRunner) (state.Snapshot, error) {
 	var hostErr error // the error of the host, as opposed to the storage
-	serve := in.restic.Direct
-	if !in.IsDirect {
-		serve = func(ctx context.Context, run restic.RemoteRunner) (restic.Added, error) {
-			access := restic.Access{MayAdd: true, Snapshots: []string{parent}, OtherHostsUploadConcurrently: in.IsOneOfMany}
+	serve := in.restic.RunDirectBackup
+	if !in.HostUploadsDirectly {
+		serve = func(ctx context.Context, run restic.RemoteRunner) (restic.AddedData, error) {
+			access := restic.Access{MayAdd: true, VisibleSnapshots: []string{parent}, OtherHostsUploadConcurrently: in.OtherHostsUploadConcurrently}
 			return in.restic.Serve(ctx, access, run)
 		}
 	}
@@ -250,13 +250,13 @@ func (in *Incremental) Serve(ctx context.Context, parent string, run restic.Remo
 	return in.singleAddedSnapshot(added, err)
 }
 
-// StreamFile returns the name of the file in which a snapshot holds a streamed source, which is either a database dump
+// StreamFileName returns the name of the file in which a snapshot holds a streamed source, which is either a database dump
 // or a tar archive.
-func StreamFile(d state.BackupData) string {
+func StreamFileName(d state.BackupData) string {
 	if d.Dump != nil {
 		return restic.DumpFileName
 	}
-	return restic.StreamName
+	return restic.StreamFileName
 }
 
 // Compose assembles a new snapshot from parts of existing ones, as c describes. It records any damage that it finds.
@@ -268,7 +268,7 @@ func (in *Incremental) Compose(ctx context.Context, c *restic.Composition) (stat
 
 // singleAddedSnapshot returns the single snapshot that restic has added. It returns an error for the user if err is not
 // nil, or if restic has not added exactly one.
-func (in *Incremental) singleAddedSnapshot(added restic.Added, err error) (state.Snapshot, error) {
+func (in *Incremental) singleAddedSnapshot(added restic.AddedData, err error) (state.Snapshot, error) {
 	if err == nil && len(added.Snapshots) != 1 {
 		err = fmt.Errorf("restic has stored %d snapshots instead of one", len(added.Snapshots))
 	}
@@ -281,8 +281,8 @@ func (in *Incremental) singleAddedSnapshot(added restic.Added, err error) (state
 // PutAhead checks a snapshot, and stores the object with its password under the ID of a backup that is not yet
 // committed. Repository.Continue later adds that object to the backup.
 func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot) (state.StoredObject, error) {
-	store.Refresh(ctx, in.repo.store, in.restic.Prefix)
-	err := in.recordIfDamage(ctx, in.restic.Check(ctx, s.ID))
+	store.RefreshCachedListing(ctx, in.repo.store, in.restic.Prefix)
+	err := in.recordIfDamage(ctx, in.restic.CheckSnapshotStructure(ctx, s.ID))
 	in.restic.FileCache = nil
 	if err != nil {
 		return state.StoredObject{}, in.repo.wrapResticError("checking the new snapshot of "+in.node, err)
@@ -322,8 +322,8 @@ func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads f
 		return err
 	}
 	var hostErr error // the first error of the host, as opposed to the storage
-	serve := func(mayUseLinks bool) (restic.Added, error) {
-		access := restic.Access{Snapshots: []string{o.Snapshot.ID}, OnBytesRead: reads, MayUsePresignedURLs: mayUseLinks}
+	serve := func(mayUseLinks bool) (restic.AddedData, error) {
+		access := restic.Access{VisibleSnapshots: []string{o.Snapshot.ID}, OnBytesRead: reads, MayUsePresignedURLs: mayUseLinks}
 		return r.resticRepository(o.Snapshot.Repository, password).Serve(ctx, access,
 			func(ctx context.Context, password string, conn io.ReadWriter) error {
 				err := run(ctx, password, conn)
@@ -345,9 +345,9 @@ func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads f
 		r.recordResticDamageOnce(ctx, o.Snapshot.Repository, err))
 }
 
-// ShareSnapshot is like ServeSnapshot, but hands the storage's credentials to the host, which then downloads directly
+// RunDirectRestore is like ServeSnapshot, but hands the storage's credentials to the host, which then downloads directly
 // and has all their permissions. written is called with the bytes restored so far.
-func (r *Repository) ShareSnapshot(ctx context.Context, id, name string, written func(int64), run restic.RemoteRunner) error {
+func (r *Repository) RunDirectRestore(ctx context.Context, id, name string, written func(int64), run restic.RemoteRunner) error {
 	o, password, err := r.objectAndResticPassword(ctx, id, name)
 	if err != nil {
 		return err
@@ -379,11 +379,11 @@ func (r *Repository) openSnapshotFolderAsTar(
 	ctx context.Context, repo restic.Repository, id string, s state.Snapshot,
 ) io.ReadCloser {
 	if !s.Dump {
-		return repo.Archive(ctx, s.ID, s.Folder, s.Stream, r.opts.Reads)
+		return repo.OpenAsTar(ctx, s.ID, s.Folder, s.Stream, r.opts.Reads)
 	}
 	at, _ := layout.ParseID(id) // the ID is valid, because the backup was found by it
 	return repo.OpenDatabaseDump(ctx, s.ID, s.Folder, r.opts.Reads, func(to io.Writer, dump io.Reader) error {
-		return archive.WritePieces(to, dump, at)
+		return archive.WriteDumpAsTar(to, dump, at)
 	})
 }
 

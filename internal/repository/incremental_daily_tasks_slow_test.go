@@ -22,10 +22,10 @@ func TestReadBackAndPruningAreDaily(t *testing.T) {
 	newest := 1
 	for run := range 5 {
 		if isNewDay := run%4 == 0; isNewDay {
-			n.opts.Upkeep = Upkeep(t.TempDir())
+			n.opts.Upkeep = DailyTaskDir(t.TempDir())
 		}
 		n.opts.Reads = func(int64) { reading = append(reading, run) }
-		succeeds(t, n.ReadShare(ctx, "w1"))
+		succeeds(t, n.ReadBackDailyPortion(ctx, "w1"))
 		if n.opts.Reads = nil; run < 2 { // these runs fail after the read-back
 			continue
 		}
@@ -47,18 +47,18 @@ func TestReadBackAndPruningAreDaily(t *testing.T) {
 // unlisted is a storage that fails to list names.
 type unlisted struct{ store.Store }
 
-func (unlisted) Names(context.Context, string) ([]string, error) { return nil, io.ErrUnexpectedEOF }
+func (unlisted) ListNames(context.Context, string) ([]string, error) { return nil, io.ErrUnexpectedEOF }
 
 func TestUpkeepThatFailsIsRepeated(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, 2)
 	succeeds(t, n.Remove(ctx, night(1)))
 	good, hasRead := n.store, false
-	n.store, n.opts.Upkeep, n.opts.Reads = unlisted{good}, Upkeep(t.TempDir()), func(int64) { hasRead = true }
-	_ = n.ReadShare(ctx, "w1")
+	n.store, n.opts.Upkeep, n.opts.Reads = unlisted{good}, DailyTaskDir(t.TempDir()), func(int64) { hasRead = true }
+	_ = n.ReadBackDailyPortion(ctx, "w1")
 	_, _ = n.PruneSnapshots(ctx, true)
 	n.store = good
-	if succeeds(t, n.ReadShare(ctx, "w1")); !hasRead {
+	if succeeds(t, n.ReadBackDailyPortion(ctx, "w1")); !hasRead {
 		t.Error("the day's share is not read")
 	}
 	n.prune()
@@ -69,12 +69,12 @@ func TestLocalCopiesHideNoDamage(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, 0)
 	bucket, copies := newMemoryStore("place/"), t.TempDir()
-	n.store = store.Cached(bucket, copies)
+	n.store = store.WithCache(bucket, copies)
 	stored := n.backUp(1)
 	repo := n.resticRepository(stored.Snapshot.Repository, n.password)
 	check := func() error { // as PutAhead does
-		store.Refresh(ctx, n.store, repo.Prefix)
-		return repo.Check(ctx, stored.Snapshot.ID)
+		store.RefreshCachedListing(ctx, n.store, repo.Prefix)
+		return repo.CheckSnapshotStructure(ctx, stored.Snapshot.ID)
 	}
 	objects, err := bucket.List(ctx, repo.Prefix)
 	succeeds(t, errors.Join(err, check()))
@@ -98,17 +98,17 @@ func TestNoBackupBuildsOnSuspectData(t *testing.T) {
 	t.Parallel()
 	for _, fate := range []string{"whole", "overwritten", "unread"} {
 		n := newNights(t, 0)
-		n.opts.Upkeep = Upkeep(t.TempDir())
+		n.opts.Upkeep = DailyTaskDir(t.TempDir())
 		first := n.backUp(1).Snapshot.Repository
-		succeeds(t, n.ReadShare(ctx, "w1"))
+		succeeds(t, n.ReadBackDailyPortion(ctx, "w1"))
 		if fate == "overwritten" {
 			packs, err := n.store.List(ctx, n.resticRepository(first, "").Prefix+"data/")
 			succeeds(t, err)
 			largest := slices.MaxFunc(packs, func(a, b store.Object) int { return int(a.Size - b.Size) })
 			succeeds(t, store.WriteAll(ctx, n.store, largest.Key, make([]byte, largest.Size)))
 		}
-		if succeeds(t, n.Suspect(ctx)); fate != "unread" {
-			succeeds(t, n.ReadShare(ctx, "w1"))
+		if succeeds(t, n.MarkResticRepositoriesSuspect(ctx)); fate != "unread" {
+			succeeds(t, n.ReadBackDailyPortion(ctx, "w1"))
 		}
 		if isContinued := n.backUp(2).Snapshot.Repository == first; isContinued != (fate == "whole") {
 			t.Errorf("%s: the restic repository is continued: %t", fate, isContinued)

@@ -17,15 +17,15 @@ import (
 // that finds damage therefore closes the restic repository, and marks the affected sources in every backup's manifest.
 // The node then starts a new restic repository.
 
-// Finding describes damage that was found in a node's restic repository, and the backups that it affects.
-type Finding struct {
+// DamageFinding describes damage that was found in a node's restic repository, and the backups that it affects.
+type DamageFinding struct {
 	Repository, Node, Cause string
-	// Backups holds the damage record of each backup that has lost data, keyed by backup ID.
-	Backups map[string]state.Damage
+	// DamageByBackup holds the damage record of each backup that has lost data, keyed by backup ID.
+	DamageByBackup map[string]state.Damage
 	// IsPartial reports that only some packs were read, so more data may be lost than this finding lists.
 	IsPartial bool
-	// Unrecorded is the error that prevented writing the damage to a manifest, or nil if all were updated.
-	Unrecorded error
+	// RecordErr is the error that prevented writing the damage to a manifest, or nil if all were updated.
+	RecordErr error
 }
 
 // maxFullDamageScanBytes is the size in bytes of the largest restic repository in which all packs are read to find the
@@ -48,9 +48,9 @@ func (r *Repository) recordResticDamage(ctx context.Context, name, password stri
 	if password == "" {
 		repo.Password = r.passwordFromIdentityOrHosts(ctx, refs)
 	}
-	f := Finding{
+	f := DamageFinding{
 		Repository: r.name, Node: refs[0].nodeName(),
-		Cause: strings.TrimPrefix(damageErr.Error(), restic.ErrDamaged.Error()+": "), Backups: map[string]state.Damage{},
+		Cause: strings.TrimPrefix(damageErr.Error(), restic.ErrDamaged.Error()+": "), DamageByBackup: map[string]state.Damage{},
 	}
 	messages := fmt.Sprint(damageErr, " ", repo.RecordedDamage(ctx), " ", relatedErrs)
 	scan, _ := repo.ScanDamage(ctx, messages, maxFullDamageScanBytes)
@@ -62,17 +62,17 @@ func (r *Repository) recordResticDamage(ctx context.Context, name, password stri
 		}
 		if h.backup.AddDamage(d) {
 			if err := r.updateManifestChecks(ctx, h.backup.ID, func(m *state.Backup) bool { return m.AddDamage(d) }); err != nil {
-				f.Unrecorded = err
+				f.RecordErr = err
 			}
 		}
 		if len(d.Sources) > 0 {
-			f.Backups[h.backup.ID] = *h.backup.Checked.Damage
+			f.DamageByBackup[h.backup.ID] = *h.backup.Checked.Damage
 		}
 	}
 	if r.opts.OnDamage != nil {
 		r.opts.OnDamage(f)
 	}
-	if f.Unrecorded != nil {
+	if f.RecordErr != nil {
 		return fmt.Errorf("%w (%w)", damageErr, errDamageNotRecorded)
 	}
 	return damageErr
@@ -126,17 +126,17 @@ func (in *Incremental) recordIfDamage(ctx context.Context, err error) error {
 // IsDamaged checks the restic repository after a failed upload, and reports whether it is damaged. If so, the next
 // OpenIncremental creates a new one.
 func (in *Incremental) IsDamaged(ctx context.Context) bool {
-	store.Forget(in.repo.store, in.restic.Prefix)
+	store.InvalidateCache(in.repo.store, in.restic.Prefix)
 	err := in.restic.RecordedDamage(ctx)
 	if err == nil {
-		err = in.recordIfDamage(ctx, in.restic.RunCheck(ctx, []string{in.Parent}))
+		err = in.recordIfDamage(ctx, in.restic.RunCheck(ctx, []string{in.ParentSnapshotID}))
 	}
 	return errors.Is(err, restic.ErrDamaged)
 }
 
-// ReadShare reads back today's portion of the restic repository that holds a node's newest backup, before the next
+// ReadBackDailyPortion reads back today's portion of the restic repository that holds a node's newest backup, before the next
 // backup builds on its data. Damage is recorded in the repository, and is not returned as an error.
-func (r *Repository) ReadShare(ctx context.Context, node string) error {
+func (r *Repository) ReadBackDailyPortion(ctx context.Context, node string) error {
 	err := r.runOncePerDay("read "+node, func() error { return r.readBackNodeData(ctx, node) })
 	if !errors.Is(err, errNoBackupToReadBack) {
 		return err
@@ -148,7 +148,7 @@ func (r *Repository) ReadShare(ctx context.Context, node string) error {
 // next run, because a failing storage also shows no backups.
 var errNoBackupToReadBack = errors.New("the node has no backup")
 
-// readBackNodeData implements ReadShare, without the limit of once a day.
+// readBackNodeData implements ReadBackDailyPortion, without the limit of once a day.
 func (r *Repository) readBackNodeData(ctx context.Context, node string) error {
 	_, o, found := r.findNewestBackupWithSnapshot(ctx, func(h snapshotRef) bool { return h.nodeName() == node })
 	repo := r.resticRepository(o.Snapshot.Repository, "")
@@ -171,9 +171,9 @@ func (r *Repository) readBackNodeData(ctx context.Context, node string) error {
 // errDamageNotRecorded reports that damage was found, but could not be recorded in the affected manifests.
 var errDamageNotRecorded = errors.New("the damage could not be recorded in the repository")
 
-// IsMarked reports whether err consists only of restic damage that is already recorded for the affected sources. The
+// IsRecordedResticDamage reports whether err consists only of restic damage that is already recorded for the affected sources. The
 // rest of their backups is still usable.
-func IsMarked(err error) bool {
+func IsRecordedResticDamage(err error) bool {
 	return errors.Is(err, restic.ErrDamaged) && !errors.Is(err, errDamageNotRecorded) && !hasArchiveDamage(err)
 }
 

@@ -22,12 +22,12 @@ func backUpStream(t *testing.T, r *Repository, id, password string, d state.Back
 	succeeds(t, err)
 	alone, err := putStream(in, d, bytes.NewReader(content))
 	succeeds(t, err)
-	s, err := in.Compose(ctx, &restic.Composition{Time: time.Now(), Folders: []restic.Folder{{Name: Folder(d), Snapshot: alone.ID, Holds: StreamFile(d)}}})
+	s, err := in.Compose(ctx, &restic.Composition{Time: time.Now(), Folders: []restic.Folder{{Name: SnapshotFolderName(d), Snapshot: alone.ID, RequiredEntry: StreamFileName(d)}}})
 	succeeds(t, err)
 	s.Added += alone.Added
 	o, err := in.PutAhead(ctx, id, s)
 	succeeds(t, err)
-	d.Object, d.Folder, d.Stream, d.Bytes = o.Name, Folder(d), true, int64(len(content))
+	d.Object, d.Folder, d.Stream, d.Bytes = o.Name, SnapshotFolderName(d), true, int64(len(content))
 	commit(t, r, id, o, d)
 	return o
 }
@@ -66,10 +66,10 @@ func TestAnUnchangedImageIsFoundUnderAnyTag(t *testing.T) {
 	retagged, rebuilt := image("panel:5000/shop:v2", 1), image("panel:5000/shop:v1", 2)
 	in, err := r.OpenIncremental(ctx, "w1", password)
 	succeeds(t, err)
-	earlier, err := in.Earlier(ctx)
+	earlier, err := in.LoadRecentBackups(ctx)
 	succeeds(t, err)
 	s, found := earlier.FindImage(&retagged)
-	if !found || s.ID != first.Snapshot.ID || s.Folder != Folder(rebuilt) || retagged.Bytes != 6 || retagged.Image.Reference != "panel:5000/shop:v2" {
+	if !found || s.ID != first.Snapshot.ID || s.Folder != SnapshotFolderName(rebuilt) || retagged.Bytes != 6 || retagged.Image.Reference != "panel:5000/shop:v2" {
 		t.Errorf("%+v of %+v", s, retagged)
 	}
 	if _, found := earlier.FindImage(&rebuilt); found {
@@ -81,11 +81,11 @@ func TestADumpInResticIsReadAsItsArchive(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
 	d := state.BackupData{Kind: state.DataDatabase, Name: "orders", Node: "w1", Dump: &state.Dump{Service: "shop_db"}}
-	rows := bytes.Repeat([]byte("1\tone\n"), archive.PieceSize/5)
+	rows := bytes.Repeat([]byte("1\tone\n"), archive.DumpEntrySize/5)
 	backUpStream(t, r, testID, restic.NewPassword(), d, rows)
 	at, _ := layout.ParseID(testID)
 	var want bytes.Buffer
-	succeeds(t, archive.WritePieces(&want, bytes.NewReader(rows), at))
+	succeeds(t, archive.WriteDumpAsTar(&want, bytes.NewReader(rows), at))
 	if got := readSource(t, r, testID); !bytes.Equal(got, want.Bytes()) {
 		t.Errorf("%d bytes in place of %d", len(got), want.Len())
 	}

@@ -97,7 +97,7 @@ func (p *pruner) notef(format string, args ...any) {
 }
 
 func (p *pruner) run(ctx context.Context) error {
-	names, err := p.store.Names(ctx, p.resticPrefix())
+	names, err := p.store.ListNames(ctx, p.resticPrefix())
 	names = slices.DeleteFunc(names, func(name string) bool { return !resticNamePattern.MatchString(name) })
 	if err != nil || len(names) == 0 {
 		return err
@@ -114,9 +114,9 @@ func (p *pruner) run(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	if parts, has := store.As[store.PartSweeper](p.store); has {
+	if parts, has := store.As[store.UploadSweeper](p.store); has {
 		// Errors are ignored, because the credentials may not permit aborting multipart uploads.
-		_, _ = parts.SweepParts(ctx, p.resticPrefix(), func(_ string, begun time.Time) bool {
+		_, _ = parts.AbortAbandonedUploads(ctx, p.resticPrefix(), func(_ string, begun time.Time) bool {
 			return p.now.Sub(begun) > longUpload
 		})
 	}
@@ -280,8 +280,8 @@ func (r *Repository) retireIfOldUnderRetention(ctx context.Context, repo restic.
 	}
 	c, err := repo.List(ctx)
 	use := maxResticAgeUnderRetention
-	if !c.KeyFile.Kept.IsZero() {
-		use = min(use, c.KeyFile.Kept.Sub(c.KeyFile.Modified)/2)
+	if !c.KeyFile.RetainedUntil.IsZero() {
+		use = min(use, c.KeyFile.RetainedUntil.Sub(c.KeyFile.Modified)/2)
 	}
 	if err == nil && r.clock.Now().Sub(c.KeyFile.Modified) >= use {
 		// If this fails, the next backup tries again.

@@ -147,7 +147,7 @@ func TestPruneRemovesWhatNoManifestNames(t *testing.T) {
 	}
 	n.holdsNights(2)
 	n.opts.HostPasswords = func(_ context.Context, node, prefix string) []string {
-		if node != "w1" || !strings.HasPrefix(n.PasswordName("w1"), prefix) {
+		if node != "w1" || !strings.HasPrefix(n.HostPasswordFileName("w1"), prefix) {
 			return nil
 		}
 		return []string{restic.NewPassword(), n.password}
@@ -305,7 +305,7 @@ func TestPruneMayEndAtEveryChange(t *testing.T) {
 		if n.store, isReached = plain, changes.Load() > last; isReached != (err != nil) {
 			t.Fatalf("after %d changes: %v", last, err)
 		}
-		succeeds(t, n.resticRepository(n.last.Snapshot.Repository, n.password).Check(ctx, n.last.Snapshot.ID))
+		succeeds(t, n.resticRepository(n.last.Snapshot.Repository, n.password).CheckSnapshotStructure(ctx, n.last.Snapshot.ID))
 		if notes := n.prune(); notes != "" || n.size() > 10<<20 {
 			t.Errorf("the prune after %d changes leaves %d bytes: %s", last, n.size(), notes)
 		}
@@ -343,24 +343,24 @@ func TestPruneWhereTheStorageKeepsFiles(t *testing.T) {
 		}}
 		n.prune()
 		n.holdsNights(2)
-		succeeds(t, n.resticRepository(n.last.Snapshot.Repository, n.password).Check(ctx, n.last.Snapshot.ID))
+		succeeds(t, n.resticRepository(n.last.Snapshot.Repository, n.password).CheckSnapshotStructure(ctx, n.last.Snapshot.ID))
 	}
 }
 
 func TestARetentionPolicyBeginsANewResticRepository(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, 0)
-	f := &storetest.FakeTime{At: time.Now()}
-	n.clock, n.store = f.Clock(), &lockedRetaining{Retaining: storetest.Retaining{Store: n.store, Clock: f.Clock(), Until: map[string]time.Time{}}}
+	f := &storetest.FakeTime{Now: time.Now()}
+	n.clock, n.store = f.Clock(), &lockedRetaining{RetentionStore: storetest.RetentionStore{Store: n.store, Clock: f.Clock(), RetainedUntil: map[string]time.Time{}}}
 	first := n.backUp(1).Snapshot.Repository
-	f.At = f.At.Add(maxResticAgeUnderRetention + time.Hour)
+	f.Now = f.Now.Add(maxResticAgeUnderRetention + time.Hour)
 	if n.backUp(2).Snapshot.Repository != first || n.backUp(3).Snapshot.Repository == first {
 		t.Error("the source does not begin anew after a month, or does so earlier")
 	}
 	succeeds(t, n.Remove(ctx, night(1)))
 	n.prune()
 	n.holdsNights(3)
-	f.At = f.At.Add(25 * time.Hour)
+	f.Now = f.Now.Add(25 * time.Hour)
 	succeeds(t, n.Remove(ctx, night(2)))
 	n.prune()
 	n.holdsNights(1)
@@ -369,12 +369,12 @@ func TestARetentionPolicyBeginsANewResticRepository(t *testing.T) {
 
 // lockedRetaining is a Retaining for restic, which writes side by side.
 type lockedRetaining struct {
-	storetest.Retaining
+	storetest.RetentionStore
 	mu sync.Mutex
 }
 
 func (s *lockedRetaining) Create(ctx context.Context, key string) (store.Writer, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.Retaining.Create(ctx, key)
+	return s.RetentionStore.Create(ctx, key)
 }

@@ -6,18 +6,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Earlier holds the most recent undamaged backups, so that a new backup can find data to reuse in a node's restic
+// RecentBackups holds the most recent undamaged backups, so that a new backup can find data to reuse in a node's restic
 // repository.
-type Earlier struct {
+type RecentBackups struct {
 	resticName string         // the name of the node's restic repository
 	backups    []state.Backup // newest first
 }
 
-// Earlier returns the undamaged ones among the last few backups. The result is empty if no backup uses the node's
+// LoadRecentBackups returns the undamaged ones among the last few backups. The result is empty if no backup uses the node's
 // restic repository yet.
-func (in *Incremental) Earlier(ctx context.Context) (Earlier, error) {
-	e := Earlier{resticName: in.resticName}
-	if in.Parent == "" {
+func (in *Incremental) LoadRecentBackups(ctx context.Context) (RecentBackups, error) {
+	e := RecentBackups{resticName: in.resticName}
+	if in.ParentSnapshotID == "" {
 		return e, nil
 	}
 	all, err := in.repo.allBackupsNewestFirst(ctx)
@@ -40,10 +40,10 @@ func (in *Incremental) Earlier(ctx context.Context) (Earlier, error) {
 	return e, ctx.Err()
 }
 
-// Parent returns the ID of the best parent snapshot for backing up sources, or "" if there is none. That is a recent
+// BestParentSnapshot returns the ID of the best parent snapshot for backing up sources, or "" if there is none. That is a recent
 // snapshot which holds the most of their bytes. The choice is needed because a node has several snapshots in a backup
 // that stops services for some of its sources.
-func (e Earlier) Parent(sources []state.BackupData) (parent string) {
+func (e RecentBackups) BestParentSnapshot(sources []state.BackupData) (parent string) {
 	most := int64(0)
 	for _, b := range e.backups {
 		bytes := map[string]int64{}
@@ -64,7 +64,7 @@ func (e Earlier) Parent(sources []state.BackupData) (parent string) {
 
 // FindImage returns a snapshot in the node's restic repository that already holds the Docker image d. If it finds one,
 // it copies that backup's metadata of the image into d.
-func (e Earlier) FindImage(d *state.BackupData) (_ state.Snapshot, found bool) {
+func (e RecentBackups) FindImage(d *state.BackupData) (_ state.Snapshot, found bool) {
 	for _, b := range e.backups {
 		for _, held := range b.Data {
 			if s := b.SnapshotOf(held); s.Repository == e.resticName && isSameImage(d.Image, held.Image) {

@@ -29,8 +29,8 @@ func backUpVolumes(t *testing.T, r *Repository, root string) (volumes []state.Ba
 		d := state.BackupData{Kind: state.DataVolume, Name: []string{"uploads", "mail", "mirror"}[i], Node: "w1", Stream: true, Bytes: int64(len(content))}
 		alone, err := putStream(in, d, bytes.NewReader(content))
 		succeeds(t, err)
-		d.Folder = Folder(d)
-		volumes, c.Folders = append(volumes, d), append(c.Folders, restic.Folder{Name: d.Folder, Snapshot: alone.ID, Holds: StreamFile(d)})
+		d.Folder = SnapshotFolderName(d)
+		volumes, c.Folders = append(volumes, d), append(c.Folders, restic.Folder{Name: d.Folder, Snapshot: alone.ID, RequiredEntry: StreamFileName(d)})
 	}
 	s, err := in.Compose(ctx, c)
 	succeeds(t, err)
@@ -71,7 +71,7 @@ func TestVerifyNamesTheDamagedSources(t *testing.T) {
 			if !errors.Is(err, repoerr.ErrDigest) || !strings.Contains(err.Error(), "2 of its 3 sources can't be read: volume.uploads, volume.mirror") {
 				t.Errorf("verify returns %v", err)
 			}
-			if b, _ := r.Get(ctx, testID); !IsMarked(err) || !slices.Equal(b.DamagedSources(), []string{"volume.mirror", "volume.uploads"}) {
+			if b, _ := r.Get(ctx, testID); !IsRecordedResticDamage(err) || !slices.Equal(b.DamagedSources(), []string{"volume.mirror", "volume.uploads"}) {
 				t.Errorf("the marked sources are %q", b.DamagedSources())
 			}
 			for _, d := range volumes {

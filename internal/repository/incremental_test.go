@@ -27,7 +27,7 @@ func putStream(in *Incremental, d state.BackupData, src io.Reader) (state.Snapsh
 		src = restic.ZeroSwapReader{Reader: src}
 	}
 	s, err := in.singleAddedSnapshot(in.restic.Run(ctx, restic.Access{MayAdd: true}, restic.Command{Stdin: src,
-		Args: []string{"backup", "--quiet", "--stdin", "--stdin-filename=" + StreamFile(d)}}))
+		Args: []string{"backup", "--quiet", "--stdin", "--stdin-filename=" + StreamFileName(d)}}))
 	s.Stream, s.Dump = true, d.Dump != nil
 	return s, err
 }
@@ -56,7 +56,7 @@ func TestASecondNightAddsOnlyItsChanges(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
 	const secondID = "20260302T040506Z-0a1b2d"
-	password, rows := r.Password(ctx, "w1"), storetest.Content(1, 24<<20)
+	password, rows := r.ReuseOrCreateResticPassword(ctx, "w1"), storetest.Content(1, 24<<20)
 	first := backUpOrders(t, r, testID, password, rows)
 	more := append(bytes.Clone(rows), "one more row"...)
 	second := backUpOrders(t, r, secondID, password, more)
@@ -70,18 +70,18 @@ func TestASecondNightAddsOnlyItsChanges(t *testing.T) {
 		t.Errorf("an earlier release would read format %d, and take the password for the data: %v", b.FormatVersion, err)
 	}
 
-	if r.Password(ctx, "w1") != password {
+	if r.ReuseOrCreateResticPassword(ctx, "w1") != password {
 		t.Error("a host that takes the node's place does not get its password")
 	}
-	if r.Password(ctx, "w") == password {
+	if r.ReuseOrCreateResticPassword(ctx, "w") == password {
 		t.Error("another node gets the password")
 	}
 	o := r.opts
 	_, o.Recipients[0] = keyPair(t)
-	name := r.PasswordName("w1")
+	name := r.HostPasswordFileName("w1")
 	replaced, err := Open(ctx, o)
 	succeeds(t, err)
-	if replaced.Password(ctx, "w1") == password || replaced.PasswordName("w1") == name {
+	if replaced.ReuseOrCreateResticPassword(ctx, "w1") == password || replaced.HostPasswordFileName("w1") == name {
 		t.Error("a replaced identity knows the password of new backups")
 	}
 }
@@ -90,22 +90,22 @@ func TestASuccessorContinuesTheResticRepository(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
 	const secondID = "20260302T040506Z-0a1b2d"
-	password, rows := r.Password(ctx, "w1"), storetest.Content(1, 1<<20)
+	password, rows := r.ReuseOrCreateResticPassword(ctx, "w1"), storetest.Content(1, 1<<20)
 	first := backUpOrders(t, r, testID, password, rows)
-	second := backUpOrdersOn(t, r, "w2", secondID, r.Password(ctx, "w2", "w1"), rows)
+	second := backUpOrdersOn(t, r, "w2", secondID, r.ReuseOrCreateResticPassword(ctx, "w2", "w1"), rows)
 	if second.Snapshot.Added > first.Snapshot.Added/10 {
 		t.Errorf("the old node has stored %+v, and its successor %+v", first.Snapshot, second.Snapshot)
 	}
-	if r.Password(ctx, "w3", "w2") != password {
+	if r.ReuseOrCreateResticPassword(ctx, "w3", "w2") != password {
 		t.Error("the next successor does not get the password")
 	}
-	if r.Password(ctx, "w1") == password {
+	if r.ReuseOrCreateResticPassword(ctx, "w1") == password {
 		t.Error("a new node with the old name gets the successor's password")
 	}
 	b, err := r.Get(ctx, secondID)
 	succeeds(t, err)
 	r.identity, r.opts.HostPasswords = "", func(_ context.Context, node, prefix string) []string {
-		if node != "w2" || !strings.HasPrefix(r.PasswordName("w2"), prefix) {
+		if node != "w2" || !strings.HasPrefix(r.HostPasswordFileName("w2"), prefix) {
 			return nil
 		}
 		return []string{password}
@@ -159,7 +159,7 @@ func TestPageRestoresASnapshot(t *testing.T) {
 func TestMarksDoNotCoverADamagedArchive(t *testing.T) {
 	pack, archive := &repoerr.Error{Kind: repoerr.ErrDigest, Cause: restic.ErrDamaged}, &repoerr.Error{Kind: repoerr.ErrDigest}
 	for other, want := range map[error]bool{pack: true, repoerr.ErrUnavailable: true, archive: false} {
-		if IsMarked(fmt.Errorf("checking: %w", errors.Join(pack, other))) != want {
+		if IsRecordedResticDamage(fmt.Errorf("checking: %w", errors.Join(pack, other))) != want {
 			t.Errorf("with %#v, want %v", other, want)
 		}
 	}

@@ -34,7 +34,7 @@ func (r *Repository) Trees(
 		for _, d := range list {
 			opened := first.tree.ForFolder(d.Folder)
 			opened.IsFile, opened.HasStream = d.File, d.Stream
-			version, err := opened.Top(ctx)
+			version, err := opened.RootEntryJSON(ctx)
 			if err != nil {
 				return err
 			}

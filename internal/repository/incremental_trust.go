@@ -8,23 +8,23 @@ import (
 	"github.com/requeen/requeen/internal/repository/restic"
 )
 
-// Distrust retires all restic repositories of the cluster after a break-in. Every node then starts a new one, and every
+// RetireCompromisedResticRepositories retires all restic repositories of the cluster after a break-in. Every node then starts a new one, and every
 // new host gets a new password. An intruder may have changed the existing files, and knows their passwords.
-func (r *Repository) Distrust(ctx context.Context) error {
+func (r *Repository) RetireCompromisedResticRepositories(ctx context.Context) error {
 	return r.markAllResticRepositories(ctx, "the cluster was recovered with -as-of",
 		restic.MarkRetired, restic.MarkPasswordExposed)
 }
 
-// Suspect marks all restic repositories of the cluster as possibly overwritten. No new backup builds on one until all
+// MarkResticRepositoriesSuspect marks all restic repositories of the cluster as possibly overwritten. No new backup builds on one until all
 // of its files have been read back.
-func (r *Repository) Suspect(ctx context.Context) error {
+func (r *Repository) MarkResticRepositoriesSuspect(ctx context.Context) error {
 	r.opts.Upkeep.reset()
 	return r.markAllResticRepositories(ctx, "backups have vanished, or were restored with -as-of", restic.MarkSuspect)
 }
 
 // markAllResticRepositories sets the markers in every restic repository of the cluster, with why as their content.
 func (r *Repository) markAllResticRepositories(ctx context.Context, why string, marks ...restic.Mark) error {
-	names, err := r.store.Names(ctx, r.resticPrefix())
+	names, err := r.store.ListNames(ctx, r.resticPrefix())
 	for _, name := range lists.Filter(names, resticNamePattern.MatchString) {
 		for _, m := range marks {
 			err = errors.Join(err, r.resticRepository(name, "").SetMark(ctx, m, why))

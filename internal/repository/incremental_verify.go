@@ -143,7 +143,7 @@ func (r *Repository) VerifySource(ctx context.Context, id string, d state.Backup
 	switch repo := r.resticRepository(o.Snapshot.Repository, password); {
 	case d.Folder == "":
 		_, err = r.verifySnapshot(ctx, repo, o.Snapshot.ID, false)
-	case d.Bytes <= maxFullCheckBytes || repo.RecordedDamage(ctx) != nil || repo.Check(ctx, o.Snapshot.ID) != nil:
+	case d.Bytes <= maxFullCheckBytes || repo.RecordedDamage(ctx) != nil || repo.CheckSnapshotStructure(ctx, o.Snapshot.ID) != nil:
 		err = r.recordResticDamageOnce(ctx, o.Snapshot.Repository, repo.VerifyAllData(ctx, o.Snapshot.ID, d.Folder, r.opts.Reads))
 	}
 	if err != nil {
@@ -168,8 +168,8 @@ func (r *Repository) verifySnapshot(
 		return check, err
 	}
 	// A failed check is repeated, because a concurrent prune may have caused the failure.
-	if err == nil && repo.Check(ctx, snapshot) != nil {
-		err = repo.MarkIfDamaged(ctx, repo.Check(ctx, snapshot))
+	if err == nil && repo.CheckSnapshotStructure(ctx, snapshot) != nil {
+		err = repo.MarkIfDamaged(ctx, repo.CheckSnapshotStructure(ctx, snapshot))
 	}
 	if errors.Is(err, restic.ErrDamaged) {
 		check.Damage = err.Error()
@@ -229,8 +229,8 @@ func (r *Repository) verifyUncommittedSnapshot(ctx context.Context, o state.Stor
 // parent snapshot and marks the start of an upload. If the previous upload did not result in a backup, restic checks
 // the repository first, because damage may have been the cause.
 func (in *Incremental) reuseIfUsable(ctx context.Context) (bool, error) {
-	store.Refresh(ctx, in.repo.store, in.restic.Prefix)
-	store.Refresh(ctx, in.repo.store, in.repo.clusterPrefix())
+	store.RefreshCachedListing(ctx, in.repo.store, in.restic.Prefix)
+	store.RefreshCachedListing(ctx, in.repo.store, in.repo.clusterPrefix())
 	marks, err := in.restic.Marks(ctx)
 	if err != nil || !marks.HasConfig() || marks.IsClosedToNewSnapshots() {
 		return false, err
@@ -238,12 +238,12 @@ func (in *Incremental) reuseIfUsable(ctx context.Context) (bool, error) {
 	_, o, hasParent := in.repo.findNewestBackupWithSnapshot(ctx, func(h snapshotRef) bool {
 		return h.object.Snapshot.Repository == in.resticName
 	})
-	in.Parent = o.Snapshot.ID
+	in.ParentSnapshotID = o.Snapshot.ID
 	if hasParent {
-		err = in.restic.VerifyKeyAndSnapshotFile(ctx, in.Parent)
+		err = in.restic.VerifyKeyAndSnapshotFile(ctx, in.ParentSnapshotID)
 	}
 	if err == nil && marks.Has(restic.MarkUploading) {
-		err = in.restic.RunCheck(ctx, []string{in.Parent})
+		err = in.restic.RunCheck(ctx, []string{in.ParentSnapshotID})
 	}
 	if errors.Is(in.recordIfDamage(ctx, err), restic.ErrDamaged) {
 		return false, nil
@@ -267,7 +267,7 @@ func (r *Repository) flagBackupsWithMissingRestic(ctx context.Context, list []st
 	if !slices.ContainsFunc(list, usesRestic) {
 		return
 	}
-	names, err := r.store.Names(ctx, r.resticPrefix())
+	names, err := r.store.ListNames(ctx, r.resticPrefix())
 	isThere := map[string]bool{}
 	for _, name := range names {
 		isThere[name] = true

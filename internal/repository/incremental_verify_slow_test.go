@@ -79,7 +79,7 @@ func TestEachNightReadsAShareBack(t *testing.T) {
 	flipByte(t, pack)
 	for day := 7; day <= 35; day += 7 { // a weekly schedule
 		n.after(time.Duration(day) * 24 * time.Hour)
-		succeeds(t, n.ReadShare(ctx, "w1"))
+		succeeds(t, n.ReadBackDailyPortion(ctx, "w1"))
 	}
 	if damaged := n.last.Snapshot.Repository; n.backUp(2).Snapshot.Repository == damaged || !n.isMarked(1) {
 		t.Error("the damage is not found in five weeks")
@@ -202,7 +202,7 @@ func TestACopyAddsOnlyNewChunksAndIsPrunedByItself(t *testing.T) {
 	to.restores(3, rowsOf(2))
 	succeeds(t, to.copyFrom(from, 1))
 	to.restores(1, rowsOf(1))
-	if to.Password(ctx, "w1") != from.password {
+	if to.ReuseOrCreateResticPassword(ctx, "w1") != from.password {
 		t.Error("a backup into the copy's repository would upload everything")
 	}
 }
@@ -215,7 +215,7 @@ func TestACopyForOtherRecipients(t *testing.T) {
 	to.restores(1, rowsOf(1))
 	onward := to.elsewhere(true)
 	succeeds(t, onward.copyFrom(to, 1))
-	if to.Password(ctx, "w1") == from.password || onward.Password(ctx, "w1") == from.password {
+	if to.ReuseOrCreateResticPassword(ctx, "w1") == from.password || onward.ReuseOrCreateResticPassword(ctx, "w1") == from.password {
 		t.Error("the old identity would open new backups")
 	}
 }
@@ -275,8 +275,8 @@ func TestANightMarksEveryBackupThatSharesTheDamage(t *testing.T) {
 	succeeds(t, os.Rename(pack, pack+".away"))
 	identity := n.identity
 	n.identity = "" // as in a schedule's run
-	var found Finding
-	n.opts.OnDamage = func(f Finding) { found = f }
+	var found DamageFinding
+	n.opts.OnDamage = func(f DamageFinding) { found = f }
 	in, s := n.upload(1)
 	if _, err := in.PutAhead(ctx, night(4), s); err == nil || !in.IsDamaged(ctx) {
 		t.Fatalf("the upload builds on a missing pack: %v", err)
@@ -287,7 +287,7 @@ func TestANightMarksEveryBackupThatSharesTheDamage(t *testing.T) {
 	if marks := []bool{n.isMarked(1), n.isMarked(2), n.isMarked(3), n.isMarked(4)}; !slices.Equal(marks, []bool{true, true, false, false}) {
 		t.Errorf("the marks are %v", marks)
 	}
-	if len(found.Backups) != 2 || !strings.Contains(found.Cause, filepath.Base(pack)[:8]) {
+	if len(found.DamageByBackup) != 2 || !strings.Contains(found.Cause, filepath.Base(pack)[:8]) {
 		t.Errorf("the finding is %+v", found)
 	}
 	succeeds(t, os.Rename(pack+".away", pack))

@@ -10,14 +10,14 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// MeasureOwned returns those of paths that exist as a file or directory within the backed-up directory outer, with
+// MeasurePathsInSource returns those of paths that exist as a file or directory within the backed-up directory outer, with
 // their type, entry count and size filled in.
-func (r *Repository) MeasureOwned(
+func (r *Repository) MeasurePathsInSource(
 	ctx context.Context, id string, outer state.BackupData, paths []state.OwnedPath,
 ) (held []state.OwnedPath, err error) {
-	choice := archive.NewChoice(lists.Map(paths, func(o state.OwnedPath) string { return o.Path }))
-	err = r.CopyChosen(ctx, id, outer, choice, nil)
-	if err != nil && !errors.As(err, new(*archive.MissingError)) && !errors.As(err, new(*archive.UnlinkedError)) {
+	choice := archive.NewSelection(lists.Map(paths, func(o state.OwnedPath) string { return o.Path }))
+	err = r.WriteSelectedFiles(ctx, id, outer, choice, nil)
+	if err != nil && !errors.As(err, new(*archive.MissingPathsError)) && !errors.As(err, new(*archive.HardLinkTargetError)) {
 		return nil, err
 	}
 	for i, o := range paths {
@@ -42,7 +42,7 @@ func (r *Repository) openInnerSource(ctx context.Context, id string, d state.Bac
 	chosen, toChosen := io.Pipe()
 	renamed, toRenamed := io.Pipe()
 	go func() {
-		_ = toChosen.CloseWithError(r.CopyChosen(ctx, id, d, archive.NewChoice([]string{top}), toChosen))
+		_ = toChosen.CloseWithError(r.WriteSelectedFiles(ctx, id, d, archive.NewSelection([]string{top}), toChosen))
 	}()
 	go func() {
 		_ = toRenamed.CloseWithError(archive.CopySubtree(toRenamed, chosen, top))

@@ -41,7 +41,7 @@ func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []st
 			"check read access to the repository", err)
 	}
 	if len(objects) == 0 {
-		if err := store.CheckRoot(ctx, r.store, r.url); err != nil {
+		if err := store.CheckNotInsideRepository(ctx, r.store, r.url); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -54,7 +54,7 @@ func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []st
 		return nil, nil, ctx.Err()
 	}
 	sortNewestFirst(list)
-	state.ClearUnusedObjectDoubts(list)
+	state.ClearUnusedObjectSuspicions(list)
 	return list, r.parseAbsenceRecords(objects), nil
 }
 
@@ -63,7 +63,7 @@ func (r *Repository) byPlace(objects []store.Object) (places map[string][]store.
 	places = map[string][]store.Object{}
 	for _, o := range objects {
 		id, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.clusterPrefix()), "/")
-		if id == layout.SharedDir {
+		if id == layout.SharedImagesDir {
 			shared = append(shared, o)
 		} else if layout.IsBackupID(id) {
 			places[id] = append(places[id], o)
@@ -90,7 +90,7 @@ func (r *Repository) readEach(ctx context.Context, places map[string][]store.Obj
 	var mu sync.Mutex
 	ids := lists.Filter(slices.Sorted(maps.Keys(places)), func(id string) bool { return hasManifest(r.backupPrefix(id), places[id]) })
 	slices.Reverse(ids)
-	parallel.Each(ids, store.RequestsAtOnce, func(id string) {
+	parallel.Each(ids, store.MaxConcurrentReads, func(id string) {
 		there := places[id]
 		b, err := state.Backup{}, context.Cause(ctx)
 		if err == nil {
@@ -173,7 +173,7 @@ func (r *Repository) get(ctx context.Context, id string) (state.Backup, error) {
 		if err != nil {
 			return state.Backup{}, err
 		}
-		if listed := lists.Pointer(list, func(o *state.Backup) bool { return o.ID == id && o.Problem == nil }); listed != nil {
+		if listed := lists.FindPointer(list, func(o *state.Backup) bool { return o.ID == id && o.Problem == nil }); listed != nil {
 			return *listed, nil
 		}
 	}

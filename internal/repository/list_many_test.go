@@ -24,7 +24,7 @@ type slow struct {
 
 func (s *slow) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	s.mu.Lock()
-	if s.waiting++; s.waiting == store.RequestsAtOnce {
+	if s.waiting++; s.waiting == store.MaxConcurrentReads {
 		close(s.enough)
 	}
 	s.mu.Unlock()
@@ -41,12 +41,12 @@ func (s *slow) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 func TestManifestsAreReadSideBySide(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
-	storeMany(t, r, store.RequestsAtOnce+3)
+	storeMany(t, r, store.MaxConcurrentReads+3)
 	r.store = &slow{Store: r.store, enough: make(chan struct{})}
 	call, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	list, err := r.List(call)
-	if err != nil || len(list) != store.RequestsAtOnce+3 {
+	if err != nil || len(list) != store.MaxConcurrentReads+3 {
 		t.Fatalf("%d are listed (%v)", len(list), err)
 	}
 	for i := 1; i < len(list); i++ {
@@ -94,13 +94,13 @@ func (s *tired) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 // due is known, and the others are neither damaged nor gone.
 func TestTheNewestManifestsAreReadFirst(t *testing.T) {
 	r, _ := newRepository(t)
-	storeMany(t, r, 2*store.RequestsAtOnce)
+	storeMany(t, r, 2*store.MaxConcurrentReads)
 	newest := "20260301T031014Z-0a1b2c"
 	r.store = &tired{Store: r.store, first: r.backupPrefix(newest)}
 	call, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	list, err := r.List(call)
-	if err != nil || len(list) != 2*store.RequestsAtOnce {
+	if err != nil || len(list) != 2*store.MaxConcurrentReads {
 		t.Fatalf("%d are listed (%v)", len(list), err)
 	}
 	for _, b := range list {

@@ -18,7 +18,7 @@ const recentBackupCount = 4
 // once per source and usually end at the latest backup: it lists all of the cluster's objects only after the newest
 // few. It may skip unreadable backups, so its result must never justify a deletion.
 func (r *Repository) readableBackupsNewestFirst(ctx context.Context) (iter.Seq[state.Backup], error) {
-	names, err := r.store.Names(ctx, r.clusterPrefix())
+	names, err := r.store.ListNames(ctx, r.clusterPrefix())
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "it can't be listed", "The contents of its backups are unknown",
 			"check read access to the repository, then run the command again", err)

@@ -29,7 +29,7 @@ func s3Server(t *testing.T, answer http.HandlerFunc) *Repository {
 
 func s3At(t *testing.T, endpoint string) *Repository {
 	t.Helper()
-	storetest.S3Credentials(t)
+	storetest.SetFakeS3Credentials(t)
 	r, err := Open(ctx, Options{Name: "offsite", URL: "s3://bucket/place?endpoint=" + endpoint, Cluster: "prod", Plaintext: true})
 	if err != nil {
 		t.Fatal(err)
@@ -47,16 +47,16 @@ func TestMisleadingServers(t *testing.T) {
 	}{
 		"nothing, and well":  {func(http.ResponseWriter, *http.Request) {}, []string{"not an object listing"}},
 		"a page":             {func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html><body>Log in</body></html>") }, []string{"not an object listing"}},
-		"not found":          {storetest.S3Refusal(404, ""), []string{"bucket bucket", "404"}},
-		"no bucket":          {storetest.S3Refusal(404, "NoSuchBucket"), []string{"there is no bucket bucket", "create it"}},
-		"no key, no listing": {storetest.S3Refusal(404, "NoSuchKey"), []string{"NoSuchKey"}},
-		"wrong key":          {storetest.S3Refusal(403, "SignatureDoesNotMatch"), []string{"the credentials were refused", "AWS_ACCESS_KEY_ID"}},
-		"unknown key":        {storetest.S3Refusal(403, "InvalidAccessKeyId"), []string{"the credentials were refused"}},
-		"no right":           {storetest.S3Refusal(403, "AccessDenied"), []string{"access was denied", "list, read, write and remove"}},
-		"another region":     {storetest.S3Refusal(301, "PermanentRedirect"), []string{"another region", "?region="}},
-		"a wrong clock":      {storetest.S3Refusal(403, "RequestTimeTooSkewed"), []string{"set this machine's clock", "as it is"}},
-		"no word":            {storetest.S3Refusal(400, ""), []string{"the server answered 400"}},
-		"a strange word":     {storetest.S3Refusal(400, "Strange"), []string{"400 Strange: as it is"}},
+		"not found":          {storetest.S3ErrorHandler(404, ""), []string{"bucket bucket", "404"}},
+		"no bucket":          {storetest.S3ErrorHandler(404, "NoSuchBucket"), []string{"there is no bucket bucket", "create it"}},
+		"no key, no listing": {storetest.S3ErrorHandler(404, "NoSuchKey"), []string{"NoSuchKey"}},
+		"wrong key":          {storetest.S3ErrorHandler(403, "SignatureDoesNotMatch"), []string{"the credentials were refused", "AWS_ACCESS_KEY_ID"}},
+		"unknown key":        {storetest.S3ErrorHandler(403, "InvalidAccessKeyId"), []string{"the credentials were refused"}},
+		"no right":           {storetest.S3ErrorHandler(403, "AccessDenied"), []string{"access was denied", "list, read, write and remove"}},
+		"another region":     {storetest.S3ErrorHandler(301, "PermanentRedirect"), []string{"another region", "?region="}},
+		"a wrong clock":      {storetest.S3ErrorHandler(403, "RequestTimeTooSkewed"), []string{"set this machine's clock", "as it is"}},
+		"no word":            {storetest.S3ErrorHandler(400, ""), []string{"the server answered 400"}},
+		"a strange word":     {storetest.S3ErrorHandler(400, "Strange"), []string{"400 Strange: as it is"}},
 		"repeated credentials": {func(w http.ResponseWriter, q *http.Request) {
 			w.WriteHeader(http.StatusForbidden)
 			fmt.Fprintf(w, "<Error><Code>InvalidAccessKeyId</Code><Message>Not valid: %s</Message></Error>", q.Header.Get("Authorization"))
@@ -128,7 +128,7 @@ func TestUnreachableServers(t *testing.T) {
 // lock, and says so in requeen's words and as an error of its own kind.
 func TestNoConditionalWrites(t *testing.T) {
 	for name, answer := range map[string]http.HandlerFunc{
-		"does not know them": storetest.S3Refusal(501, "NotImplemented"),
+		"does not know them": storetest.S3ErrorHandler(501, "NotImplemented"),
 		"refuses them": func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(400)
 			fmt.Fprint(w, "<Error><Code>InvalidArgument</Code><Message>If-None-Match is not supported on PUT</Message></Error>")
@@ -140,7 +140,7 @@ func TestNoConditionalWrites(t *testing.T) {
 				case q.Header.Get("If-None-Match") != "":
 					answer(w, q)
 				case q.Method == http.MethodHead, q.URL.Query().Get("list-type") == "":
-					storetest.S3Refusal(404, "NoSuchKey")(w, q)
+					storetest.S3ErrorHandler(404, "NoSuchKey")(w, q)
 				default:
 					fmt.Fprint(w, "<ListBucketResult><Name>bucket</Name><KeyCount>0</KeyCount></ListBucketResult>")
 				}
@@ -183,7 +183,7 @@ func TestCredentialsOfOneCluster(t *testing.T) {
 	r := s3Server(t, func(w http.ResponseWriter, q *http.Request) {
 		switch own := strings.Contains(q.URL.Path, "/prod/") || strings.Contains(q.URL.Query().Get("prefix"), "prod/"); {
 		case !own:
-			storetest.S3Refusal(403, "AccessDenied")(w, q)
+			storetest.S3ErrorHandler(403, "AccessDenied")(w, q)
 		case q.Method == http.MethodGet:
 			fmt.Fprint(w, "<ListBucketResult><Name>bucket</Name><KeyCount>0</KeyCount></ListBucketResult>")
 		}

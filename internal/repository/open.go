@@ -28,7 +28,7 @@ type Options struct {
 	Cluster string // the cluster block's label
 	// OpenStore opens the storage of the URL. If it is nil, the URL's scheme selects one.
 	OpenStore store.Opener
-	// AsOf opens the repository as it was, only to read: a time in RFC 3339, a snapshot's absolute path, or LeftOut.
+	// AsOf opens the repository as it was, only to read: a time in RFC 3339, a snapshot's absolute path, or AsOfEmptyView.
 	AsOf string
 
 	// Recipients are whom new backups are encrypted to; Plaintext instead of
@@ -62,7 +62,7 @@ type Options struct {
 	Patient bool
 
 	// Upkeep limits the read-back and pruning to once a day, and lets a bucket's store be cached.
-	Upkeep Upkeep
+	Upkeep DailyTaskDir
 
 	// Reads is told how much of an object was read so far that is read back or opened: of a
 	// large one that can take hours. nil tells nobody.
@@ -76,11 +76,11 @@ type Options struct {
 	// Cache is shared by the repositories from which one run restores. It may be nil.
 	Cache *Cache
 	// Manifests is shared by the repositories with which one run observes and stores. It may be nil.
-	Manifests *Manifests
+	Manifests *ManifestCache
 	// Salvage lets readers get past damage. With nil they report it.
 	Salvage *Salvage
 	// OnDamage is called when damage is found in a restic repository. It may be nil.
-	OnDamage func(Finding)
+	OnDamage func(DamageFinding)
 	// Outage is shared by all that one run opens of this repository. With it a storage that goes away is waited for.
 	Outage *Outage
 }
@@ -111,11 +111,11 @@ func Open(_ context.Context, o Options) (*Repository, error) {
 		return nil, err
 	}
 	r := &Repository{
-		name: o.Name, url: redactURL(o.URL), cluster: o.Cluster, opts: o, store: store.Cached(o.Outage.Around(store.Logged(s, o.Name)), o.Upkeep.Copies()),
+		name: o.Name, url: redactURL(o.URL), cluster: o.Cluster, opts: o, store: store.WithCache(o.Outage.Wrap(store.Logged(s, o.Name)), o.Upkeep.ObjectCacheDir()),
 		compressors: archive.Compressors(), clock: wait.RealClock, identity: o.IdentityFile,
 	}
 	r.opts.URL = o.urlWithAsOf()
-	if err := layout.CheckCluster(o.Cluster); err != nil {
+	if err := layout.CheckClusterLabel(o.Cluster); err != nil {
 		return nil, r.refuse(repoerr.ErrURL, err.Error(),
 			"The label determines the path of the backups in the repository", "rename the cluster block", nil)
 	}
@@ -186,20 +186,20 @@ func Clusters(ctx context.Context, raw, asOf string) ([]string, error) {
 	}
 	defer s.Close()
 	s = store.Logged(s, redactURL(raw))
-	all, err := s.Names(ctx, "")
+	all, err := s.ListNames(ctx, "")
 	if err != nil {
 		return nil, repoerr.Failed(redactURL(raw), "it can't be listed",
 			"It is unknown which clusters have backups in the repository", "check read access to the repository", err)
 	}
-	if err := layout.CheckTop(redactURL(raw), all); err != nil {
+	if err := layout.CheckIsRepositoryRoot(redactURL(raw), all); err != nil {
 		return nil, err
 	}
 	list := lists.Filter(all, func(label string) bool {
-		return layout.CheckCluster(label) == nil && !strings.HasSuffix(label, layout.ResticSuffix)
+		return layout.CheckClusterLabel(label) == nil && !strings.HasSuffix(label, layout.ResticSuffix)
 	})
 	if len(list) > 1 { // beside a cluster's directory there may be others, and files
 		list = slices.DeleteFunc(list, func(label string) bool {
-			inside, err := s.Names(ctx, label+"/")
+			inside, err := s.ListNames(ctx, label+"/")
 			return errors.Is(err, syscall.ENOTDIR) || err == nil && !slices.ContainsFunc(inside, layout.IsBackupID)
 		})
 	}

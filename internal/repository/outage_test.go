@@ -37,7 +37,7 @@ func removableDirectory(t *testing.T) (store.Store, func(isAway bool)) {
 
 func removableBucket(t *testing.T) (store.Store, func(isAway bool)) {
 	var isAway atomic.Bool
-	server := &storetest.S3Objects{Objects: map[string][]byte{}}
+	server := &storetest.FakeS3Server{Objects: map[string][]byte{}}
 	t.Setenv("AWS_MAX_ATTEMPTS", "1")
 	return s3Server(t, func(w http.ResponseWriter, q *http.Request) {
 		if isAway.Load() {
@@ -58,7 +58,7 @@ func TestAStorageIsWaitedForOnceItHasAnswered(t *testing.T) {
 			if news = append(news, text); len(news) == 1 {
 				setAway(false)
 			}
-		}}).Around(s)
+		}}).Wrap(s)
 		read := func() error { _, err := store.ReadAll(ctx, s, "prod/a", 1); return err }
 		if setAway(true); read() == nil || len(news) > 0 {
 			t.Fatalf("a storage that never answered is waited for: %q", news)
@@ -77,7 +77,7 @@ func TestAnInterruptEndsTheWaitForAStorage(t *testing.T) {
 	s, setAway := removableDirectory(t)
 	r, _ := newRepository(t)
 	interrupt := make(chan struct{})
-	r.store = (&Outage{Interrupt: interrupt, Report: func(string) { close(interrupt) }}).Around(s)
+	r.store = (&Outage{Interrupt: interrupt, Report: func(string) { close(interrupt) }}).Wrap(s)
 	held, err := r.Lock().Acquire(ctx, lock.Options{HeartbeatEvery: time.Minute, StaleAfter: time.Hour})
 	succeeds(t, err)
 	setAway(true)

@@ -14,20 +14,20 @@ import (
 
 // limitedS3 is an S3 server that takes a limited number of parts. It lists one earlier archive if last is set.
 type limitedS3 struct {
-	storetest.S3Objects
+	storetest.FakeS3Server
 	limit int
 	last  int64
 }
 
 func newLimitedS3(limit int, last int64) *limitedS3 {
-	return &limitedS3{storetest.S3Objects{Objects: map[string][]byte{}, Parts: map[string][]byte{}}, limit, last}
+	return &limitedS3{storetest.FakeS3Server{Objects: map[string][]byte{}, Parts: map[string][]byte{}}, limit, last}
 }
 
 func (s *limitedS3) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	query := q.URL.Query()
 	switch number, _ := strconv.Atoi(query.Get("partNumber")); {
 	case number > s.limit:
-		storetest.S3Refusal(400, "")(w, q)
+		storetest.S3ErrorHandler(400, "")(w, q)
 	case query.Get("prefix") == "place/prod/" && s.last > 0:
 		fmt.Fprintf(w, "<ListBucketResult><Name>bucket</Name><Contents><Key>place/prod/20200101T000000Z-abcdef/volume-db.tar.zst</Key><Size>%d</Size>"+
 			"<LastModified>2020-01-01T00:00:00Z</LastModified></Contents></ListBucketResult>", s.last)
@@ -36,7 +36,7 @@ func (s *limitedS3) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		defer s.Mu.Unlock()
 		clear(s.Parts)
 	default:
-		s.S3Objects.ServeHTTP(w, q)
+		s.FakeS3Server.ServeHTTP(w, q)
 	}
 }
 

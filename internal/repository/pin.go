@@ -54,7 +54,7 @@ func (r *Repository) pinOf(ctx context.Context, id string, there []store.Object)
 		return nil
 	}
 	pin := state.Pin{At: at}
-	if data, err := store.ReadAll(ctx, r.store, r.backupFileKey(id, name), store.RecordLimit); err == nil {
+	if data, err := store.ReadAll(ctx, r.store, r.backupFileKey(id, name), store.MaxRecordSize); err == nil {
 		_ = json.Unmarshal(data, &pin)
 	}
 	if !pin.Until.IsZero() && r.clock.Now().After(pin.Until) {
@@ -110,7 +110,7 @@ func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return wrong(err)
 	}
-	if err := r.store.Settle(ctx, r.backupPrefix(id)); err != nil {
+	if err := r.store.SyncDirectory(ctx, r.backupPrefix(id)); err != nil {
 		return wrong(err)
 	}
 	var stays error // what stays does not count beside the newer one

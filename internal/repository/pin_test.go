@@ -83,7 +83,7 @@ func TestPinOfWhatIsRetained(t *testing.T) {
 		if err := a.Pin(ctx, testID, upgrade); err != nil || pinIn(t, b) == nil {
 			t.Fatalf("it is not pinned: %v", err)
 		}
-		f.At = f.At.Add(-time.Minute)
+		f.Now = f.Now.Add(-time.Minute)
 		if err := b.Unpin(ctx, testID); err != nil || pinIn(t, a) != nil {
 			t.Fatalf("it is still pinned: %v", err)
 		}

@@ -28,7 +28,7 @@ func TestNoRepositoryWithinABucketsRepository(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := r.store.(*object.Store)
-		s.Dial = func(context.Context) (*blob.Bucket, error) { return bucket, nil }
+		s.OpenBucket = func(context.Context) (*blob.Bucket, error) { return bucket, nil }
 		r.store = s
 		return r
 	}
@@ -55,7 +55,7 @@ func TestNoRepositoryWithinABucketsRepository(t *testing.T) {
 // TestMillionsOfObjectsBesideANewRepository: they are not all listed before the first backup, and a storage
 // that takes long to list any keeps nobody waiting.
 func TestMillionsOfObjectsBesideANewRepository(t *testing.T) {
-	defer func(d time.Duration) { object.LookAround = d }(object.LookAround)
+	defer func(d time.Duration) { object.RootListingTimeout = d }(object.RootListingTimeout)
 	var asked atomic.Int32
 	slow := false
 	r := s3Server(t, func(w http.ResponseWriter, q *http.Request) {
@@ -77,7 +77,7 @@ func TestMillionsOfObjectsBesideANewRepository(t *testing.T) {
 	if list, err := r.List(ctx); err != nil || len(list) != 0 || asked.Load() != 1 {
 		t.Errorf("asked %d times: %v, %v", asked.Load(), list, err)
 	}
-	slow, object.LookAround = true, 50*time.Millisecond
+	slow, object.RootListingTimeout = true, 50*time.Millisecond
 	if list, err := r.List(ctx); err != nil || len(list) != 0 {
 		t.Errorf("a slow storage: %v, %v", list, err)
 	}

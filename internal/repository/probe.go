@@ -28,7 +28,7 @@ func (r *Repository) PutProbe(ctx context.Context, backup, token string) error {
 // HasProbe reports whether the probe that PutProbe has stored with these arguments exists. It creates nothing, and
 // returns false for a directory whose disk is not mounted.
 func (r *Repository) HasProbe(ctx context.Context, backup, token string) (bool, error) {
-	text, err := store.ReadAll(ctx, r.store, r.clusterPrefix()+probeNamePrefix(backup)+token, store.RecordLimit)
+	text, err := store.ReadAll(ctx, r.store, r.clusterPrefix()+probeNamePrefix(backup)+token, store.MaxRecordSize)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, repoerr.ErrNotMounted) {
 		return false, repoerr.Failed(r.url, "it can't be read", "", "check read access to the repository", err)
 	}
@@ -38,7 +38,7 @@ func (r *Repository) HasProbe(ctx context.Context, backup, token string) (bool, 
 // DropProbes removes all probe objects of a backup block, including those of interrupted runs. It ignores errors,
 // because a leftover probe is harmless.
 func (r *Repository) DropProbes(ctx context.Context, backup string) {
-	names, _ := r.store.Names(ctx, r.clusterPrefix())
+	names, _ := r.store.ListNames(ctx, r.clusterPrefix())
 	for _, name := range names {
 		if strings.HasPrefix(name, probeNamePrefix(backup)) {
 			_ = r.store.Remove(ctx, r.clusterPrefix()+name)

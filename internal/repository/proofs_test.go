@@ -24,9 +24,9 @@ func TestTheLastProofOutlivesLaterResults(t *testing.T) {
 		if !mayRemove {
 			r.store = addOnlyStore{r.store}
 		}
-		err = r.RecordProof(ctx, state.Proof{Application: "shop", At: began, Result: state.Proved})
+		err = r.RecordProof(ctx, state.Proof{Application: "shop", At: began, Result: state.ProofPassed})
 		for day := 1; day < 12; day++ {
-			for _, result := range []string{state.NotJudged, state.ProofFailed} { // the second replaces the first
+			for _, result := range []string{state.ProofInconclusive, state.ProofFailed} { // the second replaces the first
 				err = errors.Join(err, r.RecordProof(ctx, state.Proof{Application: "shop", At: began.AddDate(0, 0, day), Result: result, Log: []string{"secret"}}))
 			}
 		}
@@ -36,7 +36,7 @@ func TestTheLastProofOutlivesLaterResults(t *testing.T) {
 		if err := errors.Join(err, errSweep, errRead, errList); err != nil || len(got) != 3 || mayRemove && len(files) != 1 {
 			t.Fatalf("%+v in %d files: %v", got, len(files), err)
 		}
-		if got[0].Result != state.ProofFailed || got[0].Log != nil || got[2].Result != state.Proved {
+		if got[0].Result != state.ProofFailed || got[0].Log != nil || got[2].Result != state.ProofPassed {
 			t.Errorf("%+v", got)
 		}
 	}

@@ -138,7 +138,7 @@ func (w *manifestUpdate) rewriteManifest(ctx context.Context) (again bool, err e
 			return true, nil
 		}
 	}
-	if err := w.repo.store.Settle(ctx, prefix); err != nil || isReplacementDeclined {
+	if err := w.repo.store.SyncDirectory(ctx, prefix); err != nil || isReplacementDeclined {
 		return false, err
 	}
 	w.repo.dropNotes(ctx, prefix, now, w.noteKey)
@@ -154,7 +154,7 @@ func (w *manifestUpdate) removeOwnNote(ctx context.Context) {
 	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
 	if w.repo.store.Remove(ctx, w.noteKey) == nil {
-		_ = w.repo.store.Tidy(ctx, w.repo.backupPrefix(w.backupID))
+		_ = w.repo.store.RemoveEmptyDirectory(ctx, w.repo.backupPrefix(w.backupID))
 	}
 }
 

@@ -121,11 +121,11 @@ func TestNobodysResultIsLost(t *testing.T) {
 		"a directory": func(wait.Clock) store.Store { return file.Open(storetest.At(t, "file://"+t.TempDir()+"/nas")) },
 		"a bucket":    func(wait.Clock) store.Store { return newMemoryStore("") },
 		"a bucket that keeps what it has": func(c wait.Clock) store.Store {
-			return &storetest.Retaining{Store: newMemoryStore(""), Clock: c, Until: map[string]time.Time{}}
+			return &storetest.RetentionStore{Store: newMemoryStore(""), Clock: c, RetainedUntil: map[string]time.Time{}}
 		},
 	} {
 		for seed := range uint64(rounds(40)) {
-			f := &storetest.FakeTime{At: at}
+			f := &storetest.FakeTime{Now: at}
 			r, err := Open(ctx, Options{Name: "nas", URL: "file://" + t.TempDir(), Cluster: "prod", Plaintext: true})
 			if err != nil {
 				t.Fatal(err)
@@ -155,7 +155,7 @@ func TestNobodysResultIsLost(t *testing.T) {
 			var all []func(store.Store)
 			for i, look := range looks {
 				all = append(all, func(s store.Store) {
-					own, late := *r, storetest.FakeTime{At: at.Add(time.Duration(i) * -time.Hour)}
+					own, late := *r, storetest.FakeTime{Now: at.Add(time.Duration(i) * -time.Hour)}
 					own.store, own.clock = s, late.Clock()
 					if err := look(&own); err != nil {
 						t.Errorf("%s, order %d: %v", kind, seed, err)
@@ -172,7 +172,7 @@ func TestNobodysResultIsLost(t *testing.T) {
 			if !b.OpenedAt.Equal(at.Add(time.Minute)) || !c.Plan.Equal(at.Add(3*time.Minute)) || len(looks) == 3 && !drilled || len(looks) == 2 && c.Drill != nil {
 				t.Fatalf("%s, order %d: opened %s, %+v, %+v", kind, seed, b.OpenedAt, c, c.Drill)
 			}
-			if _, keeps := r.store.(*storetest.Retaining); keeps {
+			if _, keeps := r.store.(*storetest.RetentionStore); keeps {
 				continue
 			}
 			r.store = anHourLater(t, r.store)

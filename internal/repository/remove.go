@@ -75,7 +75,7 @@ func (r *Repository) removeAll(ctx context.Context, id string, remove remover) e
 	if hasManifest(prefix, there) {
 		err := remove(ctx, prefix+layout.ManifestName)
 		if err == nil {
-			err = r.store.Settle(ctx, prefix)
+			err = r.store.SyncDirectory(ctx, prefix)
 		}
 		if errors.Is(err, store.ErrProtected) {
 			until := manifestKept(prefix, there)

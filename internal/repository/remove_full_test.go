@@ -61,7 +61,7 @@ func TestRemoveWithoutRoom(t *testing.T) {
 		if err := r.RemoveWithoutRoom(ctx, testID, lock.Options{Run: "removal"}); err != nil {
 			t.Fatalf("room after %d: %v", lacks, err)
 		}
-		if names, err := r.store.Names(ctx, "prod/"); err != nil || slices.Contains(names, testID) {
+		if names, err := r.store.ListNames(ctx, "prod/"); err != nil || slices.Contains(names, testID) {
 			t.Errorf("room after %d: left %v, %v", lacks, names, err)
 		}
 		held, err := r.Lock().ReadLock(ctx)

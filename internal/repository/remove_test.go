@@ -25,7 +25,7 @@ func TestRemove(t *testing.T) {
 	if left, err := r.List(ctx); err != nil || len(left) != 1 || left[0].ID != otherID || left[0].Problem != nil {
 		t.Errorf("left: %+v, %v", left, err)
 	}
-	if names, err := r.store.Names(ctx, "prod/"); err != nil || slices.Contains(names, testID) {
+	if names, err := r.store.ListNames(ctx, "prod/"); err != nil || slices.Contains(names, testID) {
 		t.Errorf("left: %v, %v", names, err)
 	}
 	if err := r.Remove(ctx, "../prod"); !errors.Is(err, repoerr.ErrNotFound) {
@@ -59,7 +59,7 @@ func TestRemoveCut(t *testing.T) {
 			} else {
 				err = r.Remove(ctx, testID)
 			}
-			if names, _ := r.store.Names(ctx, "prod/"); err != nil || slices.Contains(names, testID) {
+			if names, _ := r.store.ListNames(ctx, "prod/"); err != nil || slices.Contains(names, testID) {
 				t.Errorf("cut %d, then %s: %v, %v", at, how, err, names)
 			}
 		}

@@ -174,7 +174,7 @@ func twoRuns(t *testing.T) (a, b *Repository, f *storetest.FakeTime) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f = &storetest.FakeTime{At: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)}
+	f = &storetest.FakeTime{Now: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)}
 	a.clock, b.clock = f.Clock(), f.Clock()
 	return a, b, f
 }

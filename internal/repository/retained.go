@@ -53,7 +53,7 @@ func (e *RetainedError) As(target any) bool {
 
 // manifestKept is until when a backup's manifest can't be removed, and the backup with it.
 func manifestKept(prefix string, there []store.Object) time.Time {
-	return lists.Find(there, func(o store.Object) bool { return o.Key == prefix+layout.ManifestName }).Kept
+	return lists.Find(there, func(o store.Object) bool { return o.Key == prefix+layout.ManifestName }).RetainedUntil
 }
 
 // refusedPrefix begins the name of an object beside a manifest that tells when its storage

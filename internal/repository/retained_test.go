@@ -16,7 +16,7 @@ import (
 func retainedRuns(t *testing.T) (a, b *Repository, f *storetest.FakeTime) {
 	t.Helper()
 	a, b, f = twoRuns(t)
-	k := &storetest.Retaining{Store: a.store, Clock: f.Clock(), Until: map[string]time.Time{}}
+	k := &storetest.RetentionStore{Store: a.store, Clock: f.Clock(), RetainedUntil: map[string]time.Time{}}
 	a.store, b.store = k, k
 	return a, b, f
 }
@@ -34,7 +34,7 @@ func TestRemoveWhatIsRetained(t *testing.T) {
 	if err := a.VerifyObjects(ctx, testID); err != nil {
 		t.Errorf("after the refusal: %v", err)
 	}
-	f.At = f.At.Add(25 * time.Hour)
+	f.Now = f.Now.Add(25 * time.Hour)
 	if err := a.Remove(ctx, testID); err != nil {
 		t.Errorf("after the policy let go of it: %v", err)
 	}
@@ -46,15 +46,15 @@ func TestRemoveWhatIsRetained(t *testing.T) {
 func TestARefusedRemovalIsKnownEverywhere(t *testing.T) {
 	a, b, f := retainedRuns(t)
 	storedIn(t, a)
-	f.At = f.At.Add(12 * time.Hour)
+	f.Now = f.Now.Add(12 * time.Hour)
 	if err := a.Remove(ctx, testID); !errors.Is(err, repoerr.ErrRetained) {
 		t.Fatal(err)
 	}
 	list, err := b.List(ctx)
-	if err != nil || len(list) != 1 || list[0].Problem != nil || !list[0].RemovalRefusedAt.Equal(f.At) || !list[0].KeptUntil.IsZero() {
+	if err != nil || len(list) != 1 || list[0].Problem != nil || !list[0].RemovalRefusedAt.Equal(f.Now) || !list[0].KeptUntil.IsZero() {
 		t.Fatalf("%+v, %v", list, err)
 	}
-	f.At = f.At.Add(13 * time.Hour)
+	f.Now = f.Now.Add(13 * time.Hour)
 	if err := a.Remove(ctx, testID); err != nil {
 		t.Errorf("after the policy let go of it: %v", err)
 	}
@@ -64,7 +64,7 @@ func TestARefusedRemovalIsKnownEverywhere(t *testing.T) {
 	if list, err := b.List(ctx); err != nil || len(list) != 0 {
 		t.Errorf("%+v, %v", list, err)
 	}
-	f.At = f.At.Add(25 * time.Hour)
+	f.Now = f.Now.Add(25 * time.Hour)
 	if removed, err := a.Sweep(ctx, nil, 0, time.Now().Add(time.Hour)); err != nil || len(removed) != 1 {
 		t.Errorf("swept are %v: %v", removed, err)
 	}
@@ -75,10 +75,10 @@ func TestARefusedRemovalIsKnownEverywhere(t *testing.T) {
 func TestChecksOfWhatIsRetained(t *testing.T) {
 	a, b, f := retainedRuns(t)
 	storedIn(t, a)
-	f.At = f.At.Add(12 * time.Hour)
+	f.Now = f.Now.Add(12 * time.Hour)
 	for _, level := range []string{state.LevelRaft, state.LevelObjects} {
-		f.At = f.At.Add(time.Minute)
-		if err := a.RecordChecked(ctx, testID, level, level == state.LevelRaft, f.At); err != nil {
+		f.Now = f.Now.Add(time.Minute)
+		if err := a.RecordChecked(ctx, testID, level, level == state.LevelRaft, f.Now); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -86,13 +86,13 @@ func TestChecksOfWhatIsRetained(t *testing.T) {
 	if err != nil || len(list) != 1 || list[0].Problem != nil {
 		t.Fatalf("%+v, %v", list, err)
 	}
-	if have := list[0]; !have.OpenedAt.Equal(f.At.Add(-time.Minute)) || have.Checked == nil || !have.Checked.Objects.Equal(f.At) || !have.Checked.Raft.Equal(f.At.Add(-time.Minute)) {
+	if have := list[0]; !have.OpenedAt.Equal(f.Now.Add(-time.Minute)) || have.Checked == nil || !have.Checked.Objects.Equal(f.Now) || !have.Checked.Raft.Equal(f.Now.Add(-time.Minute)) {
 		t.Errorf("opened %s, checked %+v", have.OpenedAt, have.Checked)
 	}
 	if err := a.VerifyObjects(ctx, testID); err != nil {
 		t.Error(err)
 	}
-	f.At = f.At.Add(25 * time.Hour)
+	f.Now = f.Now.Add(25 * time.Hour)
 	if err := a.Remove(ctx, testID); err != nil {
 		t.Error(err)
 	}
@@ -112,14 +112,14 @@ func TestLeftoversOfWhatIsRetained(t *testing.T) {
 	if _, err := w.Put(ctx, "swarm.tar", strings.NewReader("half"), nil); err != nil {
 		t.Fatal(err)
 	}
-	f.At = f.At.Add(2 * time.Hour)
+	f.Now = f.Now.Add(2 * time.Hour)
 	if removed, err := a.Sweep(ctx, nil, 0, time.Now().Add(time.Hour)); err != nil || len(removed) > 0 {
 		t.Errorf("removed %v: %v", removed, err)
 	}
 	if err := a.RemoveIncomplete(ctx, testID); !errors.Is(err, repoerr.ErrRetained) {
 		t.Errorf("%v", err)
 	}
-	f.At = f.At.Add(25 * time.Hour)
+	f.Now = f.Now.Add(25 * time.Hour)
 	if removed, err := a.Sweep(ctx, nil, 0, time.Now().Add(time.Hour)); err != nil || len(removed) != 1 {
 		t.Errorf("after the policy let go of it, removed %v: %v", removed, err)
 	}
@@ -131,7 +131,7 @@ func TestCopyOverWhatIsRetained(t *testing.T) {
 	from, _ := newRepository(t)
 	b := storedIn(t, from)
 	to, _ := beside(t, from, func(*Options) {})
-	to.store = &storetest.Retaining{Store: to.store, Clock: to.clock, Until: map[string]time.Time{}}
+	to.store = &storetest.RetentionStore{Store: to.store, Clock: to.clock, RetainedUntil: map[string]time.Time{}}
 	w, err := to.copier(ctx, testID)
 	if err != nil {
 		t.Fatal(err)

@@ -14,9 +14,9 @@ type safetyProber interface {
 	ProbeSafety(ctx context.Context, key string, dirs ...string) state.Safety
 }
 
-// ProbeSafety tests whether this process's credentials could permanently destroy the cluster's backups. The result is
+// ProbeDeletionProtection tests whether this process's credentials could permanently destroy the cluster's backups. The result is
 // unknown if the storage has no such test.
-func (r *Repository) ProbeSafety(ctx context.Context) state.Safety {
+func (r *Repository) ProbeDeletionProtection(ctx context.Context) state.Safety {
 	prober, ok := store.As[safetyProber](r.store)
 	if !ok || r.opts.AsOf != "" { // the test writes an object, which -as-of forbids
 		return state.Safety{Result: state.SafetyUnknown}

@@ -17,8 +17,8 @@ import (
 // nothing until a read has failed. Checks and drills don't use it, because they must report damage. It is safe for
 // concurrent use.
 type Salvage struct {
-	Copies []Options    // the repositories that may hold the same backups; may include the one being read
-	Notify func(string) // gets one message for each damaged repository and each replaced archive; may be nil
+	FallbackRepositories []Options    // the repositories that may hold the same backups; may include the one being read
+	Notify               func(string) // gets one message for each damaged repository and each replaced archive; may be nil
 
 	openRepositories           onceCache[*Repository] // these stay open after the read that first needed them
 	salvagers                  onceCache[*restic.Salvager]
@@ -50,7 +50,7 @@ func (r *Repository) fallbackRepositories(ctx context.Context) (list []*Reposito
 	if r.opts.Salvage == nil {
 		return nil
 	}
-	for _, o := range r.opts.Salvage.Copies {
+	for _, o := range r.opts.Salvage.FallbackRepositories {
 		if o.urlWithAsOf() == r.opts.URL {
 			continue
 		}
@@ -89,7 +89,7 @@ func (s *Salvaged) IsAllLost() bool { return len(s.Lost) > 0 && s.Lost[0].Path =
 // Serve lets the restic that run starts on a host read the salvaged snapshot s.ID. reads is called with the bytes read
 // so far.
 func (s *Salvaged) Serve(ctx context.Context, reads func(int64), run restic.RemoteRunner) error {
-	_, err := s.Salvaged.Serve(ctx, restic.Access{Snapshots: []string{s.ID}, OnBytesRead: reads}, run)
+	_, err := s.Salvaged.Serve(ctx, restic.Access{VisibleSnapshots: []string{s.ID}, OnBytesRead: reads}, run)
 	return err
 }
 

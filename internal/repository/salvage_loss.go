@@ -21,32 +21,32 @@ const (
 	maxOlderBackupsSearched = 60
 )
 
-// PartialError is the ErrDigest for a source of which only some files are lost. It gives access to the readable files.
-type PartialError struct {
+// PartialLossError is the ErrDigest for a source of which only some files are lost. It gives access to the readable files.
+type PartialLossError struct {
 	error
-	Rest *Salvaged
+	Readable *Salvaged
 }
 
-func (e *PartialError) Unwrap() error { return e.error }
+func (e *PartialLossError) Unwrap() error { return e.error }
 
 // damageCause returns the description of the damage, without the generic prefix of restic.ErrDamaged.
 func (s *Salvaged) damageCause() string {
 	return strings.TrimPrefix(s.Damage.Error(), restic.ErrDamaged.Error()+": ")
 }
 
-// LossName returns the quoted path of a lost file for messages. A directory's path ends in a slash.
-func LossName(l Loss) string {
+// QuotedLostPath returns the quoted path of a lost file for messages. A directory's path ends in a slash.
+func QuotedLostPath(l Loss) string {
 	if l.IsDirectory {
 		l.Path += "/"
 	}
 	return fmt.Sprintf("%q", l.Path)
 }
 
-// LossText returns a message that lists the lost files of the source d, and the other repositories that could not be
+// DescribeLoss returns a message that lists the lost files of the source d, and the other repositories that could not be
 // read.
-func (s *Salvaged) LossText(d state.BackupData) string {
+func (s *Salvaged) DescribeLoss(d state.BackupData) string {
 	text := "No copy of backup " + s.backup.ID + " has an undamaged version of " +
-		words.Few(lists.Map(s.Lost, LossName), maxLostFilesListed) + "."
+		words.Few(lists.Map(s.Lost, QuotedLostPath), maxLostFilesListed) + "."
 	if s.IsAllLost() {
 		text = "No copy of backup " + s.backup.ID + " has an undamaged version of this data: " + s.damageCause() + "."
 	}
@@ -60,14 +60,14 @@ func (s *Salvaged) LossText(d state.BackupData) string {
 }
 
 // LossError returns the error that reports the lost files of the source d, with the commands that retrieve older
-// versions. It is a *PartialError unless the whole source is lost.
+// versions. It is a *PartialLossError unless the whole source is lost.
 func (s *Salvaged) LossError(ctx context.Context, d state.BackupData) error {
 	if s.IsAllLost() {
-		return s.repo.refuse(repoerr.ErrDigest, d.ID()+" can't be read", s.LossText(d), s.LastWholeCopy(ctx, d), nil)
+		return s.repo.refuse(repoerr.ErrDigest, d.ID()+" can't be read", s.DescribeLoss(d), s.SuggestLastIntactBackup(ctx, d), nil)
 	}
-	err := s.repo.refuse(repoerr.ErrDigest, "a part of "+d.ID()+" can't be read", s.LossText(d),
-		s.OlderVersions(ctx, d, downloadFilesCommand), nil)
-	return &PartialError{err, s}
+	err := s.repo.refuse(repoerr.ErrDigest, "a part of "+d.ID()+" can't be read", s.DescribeLoss(d),
+		s.SuggestOlderVersions(ctx, d, downloadFilesCommand), nil)
+	return &PartialLossError{err, s}
 }
 
 // olderBackupsWithSource returns the backups of the same swarm that are older than reference and hold a trusted copy of
@@ -95,14 +95,14 @@ func (s *Salvaged) salvageFromOlderBackup(ctx context.Context, b state.Backup, s
 	return older
 }
 
-// listedLostPaths returns the paths of those lost files that LossText lists by name.
+// listedLostPaths returns the paths of those lost files that DescribeLoss lists by name.
 func (s *Salvaged) listedLostPaths() []string {
 	return lists.Map(s.Lost[:min(len(s.Lost), maxLostFilesListed)], func(l Loss) string { return l.Path })
 }
 
-// OlderVersions returns a message with the commands that retrieve the newest readable versions of the lost files that
-// LossText lists. command formats one such command for a backup and its paths.
-func (s *Salvaged) OlderVersions(
+// SuggestOlderVersions returns a message with the commands that retrieve the newest readable versions of the lost files that
+// DescribeLoss lists. command formats one such command for a backup and its paths.
+func (s *Salvaged) SuggestOlderVersions(
 	ctx context.Context, d state.BackupData, command func(backup string, d state.BackupData, paths []string) string,
 ) string {
 	var offers []string
@@ -130,9 +130,9 @@ func downloadFilesCommand(backup string, d state.BackupData, paths []string) str
 	return "requeen backup files -out older " + backup + " " + strings.Join(arguments, " ")
 }
 
-// LastWholeCopy returns a message with the command that restores the source d from the newest older backup in which it
+// SuggestLastIntactBackup returns a message with the command that restores the source d from the newest older backup in which it
 // is completely readable, or a message that there is none.
-func (s *Salvaged) LastWholeCopy(ctx context.Context, d state.BackupData) string {
+func (s *Salvaged) SuggestLastIntactBackup(ctx context.Context, d state.BackupData) string {
 	for _, b := range s.repo.olderBackupsWithSource(ctx, s.backup, d.ID()) {
 		isWhole := func(paths []string) bool {
 			older := s.salvageFromOlderBackup(ctx, b, d.ID(), paths)
@@ -166,9 +166,9 @@ func (r *Repository) VerifySnapshotOpenable(ctx context.Context, id string, o st
 	return nil
 }
 
-// VerifyRoots returns an ErrDigest if every restic snapshot of a backup has lost its key or snapshot file, while an
+// VerifyAnySnapshotOpenable returns an ErrDigest if every restic snapshot of a backup has lost its key or snapshot file, while an
 // older backup still has a usable snapshot. It returns nil in all other cases.
-func (r *Repository) VerifyRoots(ctx context.Context, b state.Backup) (lost error) {
+func (r *Repository) VerifyAnySnapshotOpenable(ctx context.Context, b state.Backup) (lost error) {
 	for _, o := range lists.Filter(b.Stored, state.StoredObject.InRestic) {
 		if lost = r.VerifySnapshotOpenable(ctx, b.ID, o); !errors.Is(lost, repoerr.ErrDigest) {
 			return nil

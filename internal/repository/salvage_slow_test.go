@@ -77,7 +77,7 @@ func newDamageFixture(t *testing.T) *damageFixture {
 			f.ofFirst[name] = true
 		}
 		swapped, _ := io.ReadAll(restic.ZeroSwapReader{Reader: bytes.NewReader(rowsOf(n))})
-		write("volume-db/"+restic.StreamName, swapped)
+		write("volume-db/"+restic.StreamFileName, swapped)
 		write("volume-uploads/_data/c/report", rowsOf(20+n))
 		f.storeNight(t, n, dir)
 		succeeds(t, f.second.copyFrom(f.nights, n))
@@ -174,17 +174,17 @@ func (f *damageFixture) checkStreams(t *testing.T, r *Repository) map[string]err
 func (f *damageFixture) checkUploads(t *testing.T, r *Repository) (map[string]string, error) {
 	content, err := drained(r.OpenSource(ctx, night(2), f.uploads))
 	want, got := maps.Clone(f.files), map[string]string{}
-	switch partial := new(PartialError); {
+	switch partial := new(PartialLossError); {
 	case err == nil:
 		got = filesOfTar(t, content)
 	case errors.As(err, &partial):
-		dir, rest := t.TempDir(), partial.Rest
-		_, failure := rest.Run(ctx, restic.Access{Snapshots: []string{rest.ID}}, restic.Command{Args: []string{"restore", "--no-lock", "--target=" + dir, rest.ID}})
+		dir, rest := t.TempDir(), partial.Readable
+		_, failure := rest.Run(ctx, restic.Access{VisibleSnapshots: []string{rest.ID}}, restic.Command{Args: []string{"restore", "--no-lock", "--target=" + dir, rest.ID}})
 		succeeds(t, failure)
 		got = filesBelow(dir + "/volume-uploads/_data")
 		for _, l := range rest.Lost {
 			maps.DeleteFunc(want, func(name, _ string) bool {
-				return state.Within("/"+name, "/"+l.Path) && strings.Contains(err.Error(), l.Path)
+				return state.IsPathWithin("/"+name, "/"+l.Path) && strings.Contains(err.Error(), l.Path)
 			})
 		}
 	case errors.Is(err, repoerr.ErrDigest) && strings.Contains(err.Error(), f.uploads.ID()):
@@ -215,7 +215,7 @@ func (f *damageFixture) checkAlone(t *testing.T, r *Repository, root, name, how 
 			t.Errorf("the first night shares the damage: %v, but the message is: %v", f.ofFirst[name], err)
 		}
 	}
-	if isLost := r.VerifyRoots(ctx, state.Backup{ID: night(2), SwarmID: "s1", TakenAt: taken.AddDate(0, 0, 2), Stored: []state.StoredObject{f.last},
+	if isLost := r.VerifyAnySnapshotOpenable(ctx, state.Backup{ID: night(2), SwarmID: "s1", TakenAt: taken.AddDate(0, 0, 2), Stored: []state.StoredObject{f.last},
 		Data: []state.BackupData{f.uploads}}) != nil; isLost != strings.Contains(name, "/snapshots/") {
 		t.Errorf("a recovery turns to the first night: %v", isLost)
 	}
@@ -242,14 +242,14 @@ func (f *damageFixture) checkWithCopy(t *testing.T, r *Repository) {
 		t.Errorf("with a copy: %v", failed)
 	}
 	var chosen bytes.Buffer
-	choice := archive.NewChoice([]string{"a", "b", "c/report", "empty", "four"})
-	succeeds(t, r.CopyChosen(ctx, night(2), f.uploads, choice, &chosen))
+	choice := archive.NewSelection([]string{"a", "b", "c/report", "empty", "four"})
+	succeeds(t, r.WriteSelectedFiles(ctx, night(2), f.uploads, choice, &chosen))
 	if !maps.Equal(filesOfTar(t, chosen.Bytes()), f.files) || choice.Files != int64(len(f.files)) {
 		t.Errorf("the %d chosen files differ", choice.Files)
 	}
 	b, err := r.Get(ctx, night(2))
 	succeeds(t, err)
-	if found, err := r.NewSearch(func(name string) bool { return name == "three" }).In(ctx, &b, f.uploads); len(found) != 1 {
+	if found, err := r.NewSearch(func(name string) bool { return name == "three" }).FindInSource(ctx, &b, f.uploads); len(found) != 1 {
 		t.Errorf("found %v: %v", found, err)
 	}
 }
@@ -270,7 +270,7 @@ func TestDamageCostsOnlyTheDamagedFiles(t *testing.T) {
 				if _, err := r.VerifySnapshots(ctx, night(2), false, true); how == "flipped" && !strings.HasSuffix(name, "/config") && errors.Join(err, r.VerifyObjects(ctx, night(2))) == nil {
 					t.Error("a check finds no damage")
 				}
-				f.checkWithCopy(t, r.WithSalvage(&Salvage{Copies: []Options{f.second.opts}}))
+				f.checkWithCopy(t, r.WithSalvage(&Salvage{FallbackRepositories: []Options{f.second.opts}}))
 				f.checkAlone(t, r.WithSalvage(&Salvage{}), root, name, how)
 			})
 		}

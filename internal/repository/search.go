@@ -31,21 +31,21 @@ func (r *Repository) NewSearch(accepts func(name string) bool) *Search {
 	return &Search{repo: r, matchesName: accepts, searchesByRestic: map[string]*restic.Search{}}
 }
 
-// In returns the matching entries in the volume or directory d of the backup b. A source that is stored as one archive
+// FindInSource returns the matching entries in the volume or directory d of the backup b. A source that is stored as one archive
 // is read to its end.
-func (s *Search) In(ctx context.Context, b *state.Backup, d state.BackupData) ([]Match, error) {
+func (s *Search) FindInSource(ctx context.Context, b *state.Backup, d state.BackupData) ([]Match, error) {
 	return s.searchSource(ctx, b, d, func(name string) bool { return s.matchesName(path.Base(name)) },
 		func(search *restic.Search, at state.Snapshot) ([]Match, error) {
 			return search.FindInFolder(ctx, at.ID, at.Folder)
 		})
 }
 
-// Directory returns the entries of the directory dir in the source d of a backup, sorted by name. Their paths are base
+// ListDirectory returns the entries of the directory dir in the source d of a backup, sorted by name. Their paths are base
 // names. dir is "" for the source's root. It returns ErrNoDirectory if dir does not exist.
-func (s *Search) Directory(ctx context.Context, b *state.Backup, d state.BackupData, dir string) ([]Match, error) {
+func (s *Search) ListDirectory(ctx context.Context, b *state.Backup, d state.BackupData, dir string) ([]Match, error) {
 	exists := dir == ""
 	isEntry := func(name string) bool {
-		exists = exists || state.Within("/"+name, "/"+dir)
+		exists = exists || state.IsPathWithin("/"+name, "/"+dir)
 		return path.Dir(name) == path.Clean(dir)
 	}
 	list, err := s.searchSource(ctx, b, d, isEntry, func(search *restic.Search, at state.Snapshot) ([]Match, error) {

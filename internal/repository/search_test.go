@@ -20,11 +20,11 @@ func TestDirectoryOfAnArchive(t *testing.T) {
 	succeeds(t, err)
 	b, d := &state.Backup{ID: testID}, state.BackupData{Kind: state.DataVolume, Name: "a", Node: "m1", Object: o.Name}
 	commit(t, r, testID, o, d)
-	if list, err := r.NewSearch(nil).Directory(ctx, b, d, "app"); err != nil || len(list) != 1 || list[0].Target != "releases/7" {
+	if list, err := r.NewSearch(nil).ListDirectory(ctx, b, d, "app"); err != nil || len(list) != 1 || list[0].Target != "releases/7" {
 		t.Errorf("app has %+v: %v", list, err)
 	}
 	for dir, want := range map[string]error{"empty": nil, "gone": ErrNoDirectory} {
-		if _, err := r.NewSearch(nil).Directory(ctx, b, d, dir); !errors.Is(err, want) {
+		if _, err := r.NewSearch(nil).ListDirectory(ctx, b, d, dir); !errors.Is(err, want) {
 			t.Errorf("%s: %v", dir, err)
 		}
 	}

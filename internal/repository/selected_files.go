@@ -11,11 +11,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// CopyChosen writes the files that choice selects from a backed-up volume or directory as a tar archive. The archive is
+// WriteSelectedFiles writes the files that choice selects from a backed-up volume or directory as a tar archive. The archive is
 // complete only if the error is nil. If to is nil, the files are only counted in choice. From a restic snapshot only
 // the selected files are read, but a source that is stored as one archive is read to its end.
-func (r *Repository) CopyChosen(
-	ctx context.Context, id string, d state.BackupData, choice *archive.Choice, to io.Writer,
+func (r *Repository) WriteSelectedFiles(
+	ctx context.Context, id string, d state.BackupData, choice *archive.Selection, to io.Writer,
 ) error {
 	b, o, err := r.object(ctx, id, d.Object)
 	if err != nil {
@@ -58,7 +58,7 @@ func (r *Repository) CopyChosen(
 	if err != nil {
 		return err
 	}
-	*choice = *archive.NewChoice(choice.Paths())
+	*choice = *archive.NewSelection(choice.Paths())
 	out.Rewind()
 	return cmp.Or(copyFrom(s.Repository, s.ID), choice.Err())
 }

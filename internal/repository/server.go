@@ -3,7 +3,7 @@ package repository
 import "github.com/requeen/requeen/internal/repository/store"
 
 // Server is a storage that is accessed through an SSH login, such as an SFTP server.
-type Server = store.Server
+type Server = store.SSHServer
 
-// Server returns the repository's storage and true if that storage is accessed through an SSH login.
-func (r *Repository) Server() (Server, bool) { return store.As[Server](r.store) }
+// SSHServer returns the repository's storage and true if that storage is accessed through an SSH login.
+func (r *Repository) SSHServer() (Server, bool) { return store.As[Server](r.store) }

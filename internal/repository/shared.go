@@ -26,7 +26,7 @@ import (
 // bytes in every repository. The manifests are the only record of which objects are still needed. If an object is
 // deleted before a run commits its backup, the commit fails, and the image is read again.
 
-func (r *Repository) sharedPrefix() string { return r.cluster + "/" + layout.SharedDir + "/" }
+func (r *Repository) sharedPrefix() string { return r.cluster + "/" + layout.SharedImagesDir + "/" }
 
 // objectKey returns the storage key of an object of the backup id. A shared object is in the cluster's image directory,
 // and any other is in the backup's directory.
@@ -48,7 +48,7 @@ func newSharedImageName(id, source string) string {
 
 // sharedImageKeyPattern matches the key of a shared image or of its temporary file, and captures the backup ID in its
 // name.
-var sharedImageKeyPattern = regexp.MustCompile(`^[^/]+/` + layout.SharedDir +
+var sharedImageKeyPattern = regexp.MustCompile(`^[^/]+/` + layout.SharedImagesDir +
 	`/image-[^/]+\.([^./]+)\.[0-9a-f]{8}\.tar\.zst(\.age)?(\.[0-9a-f]+\.tmp)?$`)
 
 // backupIDOfSharedImage returns the ID of the backup for which the shared image with this key, complete or not, was
@@ -105,7 +105,7 @@ func (r *Repository) allBackupsNewestFirst(ctx context.Context) (iter.Seq[state.
 	ids := slices.Sorted(maps.Keys(places))
 	slices.Reverse(ids)
 	return func(yield func(state.Backup) bool) {
-		for some := range slices.Chunk(ids, store.RequestsAtOnce) {
+		for some := range slices.Chunk(ids, store.MaxConcurrentReads) {
 			part := map[string][]store.Object{}
 			for _, id := range some {
 				part[id] = places[id]

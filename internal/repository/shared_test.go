@@ -111,7 +111,7 @@ func TestImageIsStoredOnceAndGoesWithItsLastBackup(t *testing.T) {
 	onEveryStore(t, func(t *testing.T, r *Repository) {
 		backUpImage(t, r, night(1), 1)
 		backUpImage(t, r, night(2), 1)
-		const last = store.RequestsAtOnce + 3 // so that not all manifests are read at once
+		const last = store.MaxConcurrentReads + 3 // so that not all manifests are read at once
 		for n := 3; n <= last; n++ {
 			backUpImage(t, r, night(n), 2)
 		}
@@ -245,12 +245,12 @@ func TestCommitNoticesThatAReusedImageIsGone(t *testing.T) {
 func TestImageThatTheStorageKeepsGoesLater(t *testing.T) {
 	r, _, f := retainedRuns(t)
 	o := backUpImage(t, r, night(1), 1)
-	f.At = f.At.Add(25 * time.Hour)
-	r.store.(*storetest.Retaining).Until[r.objectKey("", o)] = f.At.Add(time.Hour)
+	f.Now = f.Now.Add(25 * time.Hour)
+	r.store.(*storetest.RetentionStore).RetainedUntil[r.objectKey("", o)] = f.Now.Add(time.Hour)
 	succeeds(t, r.Remove(ctx, night(1)))
 	sweepLater(t, r)
 	holdsImages(t, r, 1)
-	f.At = f.At.Add(2 * time.Hour)
+	f.Now = f.Now.Add(2 * time.Hour)
 	sweepLater(t, r)
 	holdsImages(t, r, 0)
 }

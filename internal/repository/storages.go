@@ -44,7 +44,7 @@ func openStore(o Options) (store.Store, error) {
 	if open == nil {
 		open = storeOpenersByScheme[u.Scheme]
 	}
-	s := open(store.Options{URL: u, Shown: redactURL(o.URL), Seen: o.Seen, NoNewBackups: o.NoNewBackups, Patient: o.Patient})
+	s := open(store.Options{URL: u, RedactedURL: redactURL(o.URL), SeenRepositoriesDir: o.Seen, NoNewBackups: o.NoNewBackups, RetryBusyListings: o.Patient})
 	if o.AsOf != "" {
 		s = newAsOfStore(s, o)
 	}
@@ -58,7 +58,7 @@ func redactURL(raw string) string {
 	if err != nil {
 		return "(a URL that can't be read)"
 	}
-	u.User = repourl.Login(u)
+	u.User = repourl.DisplayableUser(u)
 	if u.RawQuery != "" {
 		u.RawQuery = "…"
 	}

@@ -52,7 +52,7 @@ func (r *Repository) removeIncomplete(ctx context.Context, id string, remove rem
 	if kept != nil {
 		return removed, r.notRemoved(id, kept)
 	}
-	if err := r.store.Tidy(ctx, prefix); err != nil {
+	if err := r.store.RemoveEmptyDirectory(ctx, prefix); err != nil {
 		return removed, r.notRemoved(id, err)
 	}
 	return removed, nil
@@ -78,7 +78,7 @@ func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, older
 	objects, err := r.store.List(ctx, r.clusterPrefix())
 	var found []string
 	if err == nil {
-		found, err = r.store.Names(ctx, r.clusterPrefix())
+		found, err = r.store.ListNames(ctx, r.clusterPrefix())
 	}
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "it can't be listed", "Leftovers were not removed",
@@ -105,7 +105,7 @@ func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, older
 			return removed, err
 		}
 	}
-	abandoned := slices.DeleteFunc(places[layout.SharedDir], func(o store.Object) bool {
+	abandoned := slices.DeleteFunc(places[layout.SharedImagesDir], func(o store.Object) bool {
 		id := backupIDOfSharedImage(o.Key)
 		underWay := keep != nil && keep(id) || !newest[id].Before(limit)
 		return underWay || !o.Modified.Before(limit)
@@ -129,13 +129,13 @@ const longUpload = 24 * time.Hour
 // sweepParts ends uploads that a killed process left open, where the store has
 // such: nothing lists them, and they take room.
 func (r *Repository) sweepParts(ctx context.Context, keep func(string) bool, limit time.Time) ([]string, error) {
-	s, ok := store.As[store.PartSweeper](r.store)
+	s, ok := store.As[store.UploadSweeper](r.store)
 	if !ok {
 		return nil, nil
 	}
-	ended, err := s.SweepParts(ctx, r.clusterPrefix(), func(key string, begun time.Time) bool {
+	ended, err := s.AbortAbandonedUploads(ctx, r.clusterPrefix(), func(key string, begun time.Time) bool {
 		id, _, _ := strings.Cut(strings.TrimPrefix(key, r.clusterPrefix()), "/")
-		if id == layout.SharedDir {
+		if id == layout.SharedImagesDir {
 			id = backupIDOfSharedImage(key)
 		}
 		_, err := layout.ParseID(id)

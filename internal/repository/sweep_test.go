@@ -86,7 +86,7 @@ func TestKilledUpload(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if names, err := r.store.Names(ctx, "prod/"); err != nil || len(names) != 0 {
+		if names, err := r.store.ListNames(ctx, "prod/"); err != nil || len(names) != 0 {
 			t.Errorf("left: %v, %v", names, err)
 		}
 	}

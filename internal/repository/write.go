@@ -107,7 +107,7 @@ func (w *Writer) put(ctx context.Context, name string, shared bool, src io.Reade
 	r := w.repo
 	stored := state.StoredObject{Name: layout.StoredName(name, r.opts.Plaintext), Shared: shared}
 	key := r.objectKey(w.id, stored)
-	out, err := r.store.Create(store.WithEstimate(ctx, r.estimateOf(stored.Name)), key)
+	out, err := r.store.Create(store.WithSizeEstimate(ctx, r.estimateOf(stored.Name)), key)
 	if err != nil {
 		return stored, err
 	}
@@ -142,7 +142,7 @@ func (w *Writer) overtaken(ctx context.Context) error {
 		return w.lostLock(ctx)
 	}
 	prefix := w.repo.backupPrefix(w.id)
-	store.Forget(w.repo.store, prefix)
+	store.InvalidateCache(w.repo.store, prefix)
 	there, err := w.repo.store.List(ctx, prefix)
 	if err == nil && hasManifest(prefix, there) {
 		err = lock.ErrBeaten
@@ -182,7 +182,7 @@ func (w *Writer) drop(ctx context.Context, key string) error {
 // takenOver tells whether what lies under the ID may be another run's: one has the lock, or has had it
 // meanwhile, and may have finished the same copy. Where that can't be seen nothing is to be removed.
 func (w *Writer) takenOver(ctx context.Context) (bool, error) {
-	store.Forget(w.repo.store, w.repo.clusterPrefix())
+	store.InvalidateCache(w.repo.store, w.repo.clusterPrefix())
 	anybody, us, err := w.repo.Lock().LockedBy(ctx)
 	return !us && (anybody || w.locked), err
 }
@@ -290,9 +290,9 @@ func (r *Repository) seal(dst io.Writer, src io.Reader) error {
 func (r *Repository) TryStore(ctx context.Context) error {
 	var err error
 	if files, ok := store.As[store.Directory](r.store); ok {
-		err = files.TryStore(ctx, r.cluster)
+		err = files.CheckWritable(ctx, r.cluster)
 	} else if err = r.addNote(ctx, store.ProbeKey(r.cluster), []byte(rand.Text())); err == nil {
-		store.DropProbe(ctx, r.store, r.cluster)
+		store.RemoveProbeObject(ctx, r.store, r.cluster)
 	}
 	if err == nil || errors.Is(err, fs.ErrExist) {
 		return ctx.Err()
@@ -303,7 +303,7 @@ func (r *Repository) TryStore(ctx context.Context) error {
 
 // estimateOf estimates an archive that is still to be read: as its source is measured, and at least half
 // as large again as the last one of its name.
-func (r *Repository) estimateOf(name string) store.Estimate {
+func (r *Repository) estimateOf(name string) store.SizeEstimator {
 	return func(ctx context.Context) int64 {
 		var last int64
 		objects, _ := r.store.List(ctx, r.clusterPrefix()) // the upload reports a storage that fails

@@ -246,7 +246,7 @@ func (f meanwhile) Read([]byte) (int, error) {
 // can't hold a lock.
 func TestARunThatWakesUpWritesOverNothing(t *testing.T) {
 	for _, locks := range []bool{true, false} {
-		server := &storetest.S3Objects{Objects: map[string][]byte{}}
+		server := &storetest.FakeS3Server{Objects: map[string][]byte{}}
 		r := s3Server(t, server.ServeHTTP)
 		other, err := Open(ctx, r.opts)
 		if err != nil {

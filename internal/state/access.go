@@ -44,12 +44,12 @@ type Route struct {
 
 // Grant returns the authorized_keys entry for the schedule of a cluster's backup block, or nil if the host has none.
 func (a *Access) Grant(cluster, backup string) *Grant {
-	return lists.Pointer(a.Grants, func(g *Grant) bool { return g.Cluster == cluster && g.Backup == backup })
+	return lists.FindPointer(a.Grants, func(g *Grant) bool { return g.Cluster == cluster && g.Backup == backup })
 }
 
 // Key returns the SSH key of the schedule of a cluster's backup block, or nil if the host has none.
 func (a *Access) Key(cluster, backup string) *ScheduleKey {
-	return lists.Pointer(a.Keys, func(k *ScheduleKey) bool { return k.Cluster == cluster && k.Backup == backup })
+	return lists.FindPointer(a.Keys, func(k *ScheduleKey) bool { return k.Cluster == cluster && k.Backup == backup })
 }
 
 // Route returns the SSH settings for reaching a node, or nil if there are none. k may be nil.
@@ -57,11 +57,11 @@ func (k *ScheduleKey) Route(node string) *Route {
 	if k == nil {
 		return nil
 	}
-	return lists.Pointer(k.Routes, func(r *Route) bool { return r.Node == node })
+	return lists.FindPointer(k.Routes, func(r *Route) bool { return r.Node == node })
 }
 
-// AuthorizedLine returns the authorized_keys line that accepts a schedule's public key from one address. The line
+// AuthorizedKeysLine returns the authorized_keys line that accepts a schedule's public key from one address. The line
 // allows port forwarding, because scheduled runs forward the Docker socket.
-func AuthorizedLine(cluster, backup, from, public string) string {
+func AuthorizedKeysLine(cluster, backup, from, public string) string {
 	return fmt.Sprintf("from=%q,restrict,port-forwarding %s requeen-schedule-%s:%s", from, public, cluster, backup)
 }

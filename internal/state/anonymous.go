@@ -16,12 +16,12 @@ func (v ServiceVolume) String() string { return v.Service + ":" + v.Target }
 
 // Named returns the name of the named volume that a restore mounts in place of the anonymous one, so that the service's
 // next task finds the restored data.
-func (v ServiceVolume) Named() string { return FileName(v.String()) }
+func (v ServiceVolume) Named() string { return SafeFileName(v.String()) }
 
 // ServiceVolume returns the service and the mount path if the source is a service's anonymous volume. It returns false
 // for any other source, including an anonymous volume of a standalone container.
 func (d BackupData) ServiceVolume() (ServiceVolume, bool) {
-	owner, target, _ := strings.Cut(SourceSubject(d.Name), ":")
+	owner, target, _ := strings.Cut(SourceVolumeOrPath(d.Name), ":")
 	if d.Anonymous == "" || slices.Contains(d.Containers, owner) {
 		return ServiceVolume{}, false
 	}

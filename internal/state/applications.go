@@ -11,13 +11,13 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// BackupLabel is the label that, with the value "false", excludes a service, a container or a volume from what an
+// BackupOptOutLabel is the label that, with the value "false", excludes a service, a container or a volume from what an
 // applications block backs up.
-const BackupLabel = "io.requeen.backup"
+const BackupOptOutLabel = "io.requeen.backup"
 
-// OptsOut reports whether the labels exclude their object from backups, by setting BackupLabel to false.
-func OptsOut(labels map[string]string) bool {
-	wanted, err := strconv.ParseBool(strings.TrimSpace(labels[BackupLabel]))
+// OptsOutOfBackup reports whether the labels exclude their object from backups, by setting BackupOptOutLabel to false.
+func OptsOutOfBackup(labels map[string]string) bool {
+	wanted, err := strconv.ParseBool(strings.TrimSpace(labels[BackupOptOutLabel]))
 	return err == nil && !wanted
 }
 
@@ -261,7 +261,7 @@ func (a *Application) IsRefused() bool {
 // MountsVolume reports whether a task of the service may mount the named volume, allowing for template placeholders.
 func (a *Application) MountsVolume(name string) bool {
 	return slices.ContainsFunc(a.Mounts, func(m DataMount) bool {
-		return m.Type == MountVolume && SourceMatches(m.Source, name)
+		return m.Type == MountVolume && MountSourceMatches(m.Source, name)
 	})
 }
 
@@ -273,10 +273,10 @@ func (a *Application) UsesPath(path string) bool {
 		if dir == "" {
 			return false
 		}
-		if SourceMatches(dir, path) || Within(dir, path) {
+		if MountSourceMatches(dir, path) || IsPathWithin(dir, path) {
 			return true
 		}
-		return !m.ReadOnly && Within(path, dir)
+		return !m.ReadOnly && IsPathWithin(path, dir)
 	})
 }
 
@@ -297,14 +297,14 @@ func (m DataMount) Directory() string {
 	return m.Device
 }
 
-// Within reports whether path equals dir or lies inside it. The path must be clean.
-func Within(path, dir string) bool {
+// IsPathWithin reports whether path equals dir or lies inside it. The path must be clean.
+func IsPathWithin(path, dir string) bool {
 	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
 }
 
 // FindApplication returns the service with the given name, or nil if the list has none.
 func FindApplication(list []Application, name string) *Application {
-	return lists.Pointer(list, func(a *Application) bool { return a.Name == name })
+	return lists.FindPointer(list, func(a *Application) bool { return a.Name == name })
 }
 
 var (
@@ -329,8 +329,8 @@ func expandPlaceholders(source string, value func(field string) string) string {
 // IsTemplate reports whether a mount's source contains template placeholders, such as {{.Task.Slot}}.
 func IsTemplate(source string) bool { return strings.Contains(source, "{{") }
 
-// FillService expands the placeholders for the service's ID, name and labels in a mount's source.
-func FillService(source, id, name string, labels map[string]string) string {
+// ExpandServiceTemplate expands the placeholders for the service's ID, name and labels in a mount's source.
+func ExpandServiceTemplate(source, id, name string, labels map[string]string) string {
 	return expandPlaceholders(source, func(field string) string {
 		if label := labelPlaceholderPattern.FindStringSubmatch(field); label != nil {
 			return labels[label[1]+label[2]]
@@ -339,28 +339,28 @@ func FillService(source, id, name string, labels map[string]string) string {
 	})
 }
 
-// FillNode expands the placeholders for the node's ID and hostname in a mount's source.
-func FillNode(source, nodeID, hostname string) string {
+// ExpandNodeTemplate expands the placeholders for the node's ID and hostname in a mount's source.
+func ExpandNodeTemplate(source, nodeID, hostname string) string {
 	return expandPlaceholders(source, func(field string) string {
 		return map[string]string{".Node.ID": nodeID, ".Node.Hostname": hostname}[field]
 	})
 }
 
-// FillTask expands the placeholders for a task and its node in a mount's source. As in Swarm, the slot of a global
+// ExpandTaskTemplate expands the placeholders for a task and its node in a mount's source. As in Swarm, the slot of a global
 // service's task is the ID of its node.
-func FillTask(source string, t PlannedTask, hostname string) string {
+func ExpandTaskTemplate(source string, t PlannedTask, hostname string) string {
 	slot := t.NodeID
 	if t.Slot > 0 {
 		slot = strconv.Itoa(t.Slot)
 	}
-	return expandPlaceholders(FillNode(source, t.NodeID, hostname), func(field string) string {
+	return expandPlaceholders(ExpandNodeTemplate(source, t.NodeID, hostname), func(field string) string {
 		return map[string]string{".Task.Slot": slot, ".Task.ID": t.ID}[field]
 	})
 }
 
-// SourceMatches reports whether a mount's source, which may contain template placeholders, can expand to the given
+// MountSourceMatches reports whether a mount's source, which may contain template placeholders, can expand to the given
 // volume name or path for some task.
-func SourceMatches(source, name string) bool {
+func MountSourceMatches(source, name string) bool {
 	if !IsTemplate(source) {
 		return source == name
 	}
@@ -374,16 +374,16 @@ func SourceMatches(source, name string) bool {
 		isValidValue = slotValuePattern.MatchString
 	}
 	for end := 1; hasPrefix && end <= len(rest); end++ {
-		if isValidValue(rest[:end]) && SourceMatches(source[at[1]:], rest[end:]) {
+		if isValidValue(rest[:end]) && MountSourceMatches(source[at[1]:], rest[end:]) {
 			return true
 		}
 	}
 	return false
 }
 
-// AnySourceMatches reports whether any of the mount sources can expand to the given volume name or path.
-func AnySourceMatches(sources []string, name string) bool {
-	return slices.ContainsFunc(sources, func(source string) bool { return SourceMatches(source, name) })
+// AnyMountSourceMatches reports whether any of the mount sources can expand to the given volume name or path.
+func AnyMountSourceMatches(sources []string, name string) bool {
+	return slices.ContainsFunc(sources, func(source string) bool { return MountSourceMatches(source, name) })
 }
 
 // slotValuePattern matches the values of {{.Task.Slot}}: a slot number, or a node ID for a global service.

@@ -11,34 +11,34 @@ func TestSourceNamesAreReversibleAndDistinct(t *testing.T) {
 	for _, subject := range []string{"data", "data.new", "/srv/a b", "/srv/a_b", "/srv/a@b", "/srv/a%40b", "/a,b=*[", "/ü\n", "/", "..", long + "1", long + "2"} {
 		for _, node := range []string{"", "w1"} {
 			name := SourceName(subject, node)
-			if got := SourceSubject(name); got != subject || strings.ContainsAny(name, " ,*[\n") {
+			if got := SourceVolumeOrPath(name); got != subject || strings.ContainsAny(name, " ,*[\n") {
 				t.Errorf("%q is named %q, which stands for %q", subject, name, got)
 			}
-			file := FileName(name)
+			file := SafeFileName(name)
 			if !safeFileNamePattern.MatchString(file) || strings.HasSuffix(file, ".new") || files[file] != "" {
 				t.Errorf("%q has the file name %q; so has %q", name, file, files[file])
 			}
 			files[file] = name
 		}
 	}
-	if got := FileName("pgdata"); got != "pgdata" {
+	if got := SafeFileName("pgdata"); got != "pgdata" {
 		t.Errorf("a label becomes %q: stored backups would not open", got)
 	}
 }
 
 func TestPatternsAndTemplates(t *testing.T) {
 	for pattern, want := range map[string]bool{"directory.*": true, "directory./srv/a": true, "directory./srv/a@w1": true, "directory./srv/a@w2": false, "directory./srv": false, "[": false} {
-		if NamedBy([]string{pattern}, "directory./srv/a@w1") != want {
+		if AnyPatternMatches([]string{pattern}, "directory./srv/a@w1") != want {
 			t.Errorf("%s: want %v", pattern, want)
 		}
 	}
 	for name, want := range map[string]bool{"/db/w1/1": true, "/db/w1/12": true, "/db/w1/old": false, "/db/w/1/1": false, "/db//1": false} {
-		if SourceMatches("/db/{{.Node.Hostname}}/{{ .Task.Slot }}", name) != want {
+		if MountSourceMatches("/db/{{.Node.Hostname}}/{{ .Task.Slot }}", name) != want {
 			t.Errorf("%s: want %v", name, want)
 		}
 	}
-	source := FillService(`{{index .Service.Labels "a.b"}}-{{.Service.Name}}-{{.Task.Slot}}`, "id", "db", map[string]string{"a.b": "shop"})
-	if got := FillTask(source, PlannedTask{NodeID: "n1"}, "w1"); got != "shop-db-n1" {
+	source := ExpandServiceTemplate(`{{index .Service.Labels "a.b"}}-{{.Service.Name}}-{{.Task.Slot}}`, "id", "db", map[string]string{"a.b": "shop"})
+	if got := ExpandTaskTemplate(source, PlannedTask{NodeID: "n1"}, "w1"); got != "shop-db-n1" {
 		t.Errorf("a global task mounts %q", got)
 	}
 }
@@ -49,7 +49,7 @@ func TestLocalTags(t *testing.T) {
 		"docker.io/library/app": "app:latest", "r:5000/app": "r:5000/app:latest",
 		"r:5000/app:1@" + digest: "r:5000/app:requeen-0123456789ab", digest: "localhost/requeen:0123456789ab",
 	} {
-		if got := LocalTag(reference); got != want || IsPinned(got) || LocalTag(got) != got {
+		if got := LoadedImageTag(reference); got != want || IsPinnedImage(got) || LoadedImageTag(got) != got {
 			t.Errorf("%s gets the tag %s, want %s", reference, got, want)
 		}
 	}

@@ -192,7 +192,7 @@ type BackupData struct {
 func (d BackupData) ID() string { return d.Kind + "." + d.Name }
 
 // Subject returns the volume's name for the engine, or the path, of a found source.
-func (d BackupData) Subject() string { return cmp.Or(d.Anonymous, SourceSubject(d.Name)) }
+func (d BackupData) Subject() string { return cmp.Or(d.Anonymous, SourceVolumeOrPath(d.Name)) }
 
 // HasLoneSQLite reports whether a SQLite file in it is mounted alone, so that its latest writes were in a container.
 func (d BackupData) HasLoneSQLite() bool {
@@ -214,7 +214,7 @@ func (d BackupData) Empty() bool {
 // Source finds what a backup says of a data source; nil where it does not name it.
 func (b *Backup) Source(id string) *BackupData {
 	kind, name, _ := strings.Cut(id, ".") // no kind has a dot
-	return lists.Pointer(b.Data, func(d *BackupData) bool { return d.Name == name && d.Kind == kind })
+	return lists.FindPointer(b.Data, func(d *BackupData) bool { return d.Name == name && d.Kind == kind })
 }
 
 // CopyOf returns the copy that a backup holds of a source of another backup, nil for none. A found source may
@@ -225,7 +225,7 @@ func (b *Backup) CopyOf(d BackupData) *BackupData {
 	}
 	for i := range b.Data {
 		o := &b.Data[i]
-		isSame := o.Kind == d.Kind && o.Node == d.Node && SourceSubject(o.Name) == SourceSubject(d.Name)
+		isSame := o.Kind == d.Kind && o.Node == d.Node && SourceVolumeOrPath(o.Name) == SourceVolumeOrPath(d.Name)
 		if isSame && o.Found && d.Found && !o.Missing && (!o.IsLeftBehind || d.IsLeftBehind) {
 			return o
 		}
@@ -254,7 +254,7 @@ func (b *Backup) HoldsWhole(id string) bool { return b.HoldsAny(id) && b.Grade(i
 // HoldsPerNode reports whether a backup has live copies of a found source from several nodes.
 func (b *Backup) HoldsPerNode(d BackupData) bool {
 	for _, o := range b.Data {
-		if o.Found && !o.IsLeftBehind && o.Kind == d.Kind && o.Name != d.Name && SourceSubject(o.Name) == SourceSubject(d.Name) {
+		if o.Found && !o.IsLeftBehind && o.Kind == d.Kind && o.Name != d.Name && SourceVolumeOrPath(o.Name) == SourceVolumeOrPath(d.Name) {
 			return d.Found
 		}
 	}
@@ -263,7 +263,7 @@ func (b *Backup) HoldsPerNode(d BackupData) bool {
 
 // IsLeftOver reports whether a source is a further copy of one that the backup holds under its plain name.
 func (b *Backup) IsLeftOver(d BackupData) bool {
-	return d.Name != SourceSubject(d.Name) && b.Holds(d.Kind+"."+SourceSubject(d.Name))
+	return d.Name != SourceVolumeOrPath(d.Name) && b.Holds(d.Kind+"."+SourceVolumeOrPath(d.Name))
 }
 
 // SamePlace tells whether two copies were read on the same machine. A node that was renamed has its ID still, and one
@@ -303,4 +303,4 @@ func (d BackupData) Public() BackupData {
 
 // DataArchive is the name of a data source's archive, without what the repository
 // adds to it: volume-pgdata.tar.
-func DataArchive(kind, name string) string { return kind + "-" + FileName(name) + ".tar" }
+func DataArchive(kind, name string) string { return kind + "-" + SafeFileName(name) + ".tar" }

@@ -7,13 +7,13 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// ContainerPart is the prefix by which flags and patterns refer to a standalone container, as in container.traefik.
-const ContainerPart = "container"
+// ContainerIDKind is the prefix by which flags and patterns refer to a standalone container, as in container.traefik.
+const ContainerIDKind = "container"
 
-// OriginLabel is the label of a container that a restore has created. Its value is the ID of the container that was
+// ContainerOriginLabel is the label of a container that a restore has created. Its value is the ID of the container that was
 // backed up, an @, and the engine's time in seconds. The time is needed because tools that replace a container copy its
 // labels.
-const OriginLabel = "io.requeen.origin"
+const ContainerOriginLabel = "io.requeen.origin"
 
 const (
 	// ContainersObject is the name of the encrypted archive that holds the definitions of a backup's containers.
@@ -53,17 +53,17 @@ type BackupContainer struct {
 func (c BackupContainer) ID() string { return ContainerID(c.Name, c.Node) }
 
 // ContainerID returns the ID of a standalone container on a node, in the form container.NAME@NODE.
-func ContainerID(name, node string) string { return ContainerPart + "." + name + "@" + node }
+func ContainerID(name, node string) string { return ContainerIDKind + "." + name + "@" + node }
 
 // SplitContainerID returns the container name and the node name from an ID of the form container.NAME@NODE.
 func SplitContainerID(id string) (name, node string) {
-	name, node, _ = strings.Cut(strings.TrimPrefix(id, ContainerPart+"."), "@")
+	name, node, _ = strings.Cut(strings.TrimPrefix(id, ContainerIDKind+"."), "@")
 	return name, node
 }
 
 // Container returns the backup's entry for the container with an ID of the form container.NAME@NODE, or nil.
 func (b *Backup) Container(id string) *BackupContainer {
-	return lists.Pointer(b.Containers, func(c *BackupContainer) bool { return c.ID() == id })
+	return lists.FindPointer(b.Containers, func(c *BackupContainer) bool { return c.ID() == id })
 }
 
 // Container returns the host's container with the given name, or nil if there is none. s may be nil.
@@ -71,7 +71,7 @@ func (s *Storage) Container(name string) *LocalContainer {
 	if s == nil {
 		return nil
 	}
-	return lists.Pointer(s.Containers, func(c *LocalContainer) bool { return c.Name == name })
+	return lists.FindPointer(s.Containers, func(c *LocalContainer) bool { return c.Name == name })
 }
 
 // IsStandalone reports whether the container belongs to no Swarm service, and is not temporary.
@@ -89,15 +89,15 @@ type ContainerState struct {
 }
 
 const (
-	// UnfinishedEnding is the suffix of a container's name while a restore is still creating the container.
-	UnfinishedEnding = "-requeen-new"
-	// AsideInfix separates a container's name from the ID of the restore that has renamed it to keep the old container.
-	AsideInfix = "-before-"
+	// UnfinishedNameSuffix is the suffix of a container's name while a restore is still creating the container.
+	UnfinishedNameSuffix = "-requeen-new"
+	// SetAsideNameInfix separates a container's name from the ID of the restore that has renamed it to keep the old container.
+	SetAsideNameInfix = "-before-"
 )
 
 // restoreSuffixPattern matches the suffixes that a restore adds to the name of an unfinished or replaced container.
-var restoreSuffixPattern = regexp.MustCompile(UnfinishedEnding + `$|` + AsideInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
+var restoreSuffixPattern = regexp.MustCompile(UnfinishedNameSuffix + `$|` + SetAsideNameInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
 
-// IsLeftByRestore reports whether a container's name shows that a restore has not finished creating the container, or
+// IsRestoreLeftoverName reports whether a container's name shows that a restore has not finished creating the container, or
 // has replaced it and kept it under a new name.
-func IsLeftByRestore(name string) bool { return restoreSuffixPattern.MatchString(name) }
+func IsRestoreLeftoverName(name string) bool { return restoreSuffixPattern.MatchString(name) }

@@ -11,7 +11,7 @@ import (
 // ImageOf returns the image reference that the named service or container ran at the time of the backup, or "" if the
 // backup does not record it.
 func (b *Backup) ImageOf(name string) string {
-	if task := lists.Pointer(b.TaskImages, func(t *TaskImage) bool { return t.Service == name }); task != nil {
+	if task := lists.FindPointer(b.TaskImages, func(t *TaskImage) bool { return t.Service == name }); task != nil {
 		return task.Reference
 	}
 	return lists.Find(b.Containers, func(c BackupContainer) bool { return c.Name == name }).Image
@@ -44,7 +44,7 @@ func (b *Backup) ImageChange(source BackupData, imageOf func(name string) string
 		if was == "" || now == "" || isSameMajorVersion(was, now) {
 			continue
 		}
-		if database.Named(db.Kind).HasInstances() {
+		if database.KindByName(db.Kind).HasInstanceID() {
 			return was, now
 		}
 	}
@@ -53,7 +53,7 @@ func (b *Backup) ImageChange(source BackupData, imageOf func(name string) string
 
 // isSameMajorVersion reports whether two references are known to name the same major version of an image.
 func isSameMajorVersion(was, now string) bool {
-	if was == now || now == LocalTag(was) {
+	if was == now || now == LoadedImageTag(was) {
 		return true
 	}
 	wasTag, _ := SplitImage(was)

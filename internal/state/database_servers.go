@@ -13,7 +13,7 @@ import (
 // Servers returns the databases in the source that have a server process, which excludes embedded ones such as SQLite.
 func (d BackupData) Servers() []Database {
 	return lists.Filter(d.Databases, func(db Database) bool {
-		return len(database.Named(db.Kind).Server.Processes) > 0
+		return len(database.KindByName(db.Kind).Server.ProcessNames) > 0
 	})
 }
 
@@ -47,14 +47,14 @@ func databaseServerNames(backups []Backup) (names []string) {
 	return names
 }
 
-// StoppedServers returns the names of the services that are database servers, but were not found running on any of a
+// StoppedDatabaseServers returns the names of the services that are database servers, but were not found running on any of a
 // new backup's copies. A service counts as a server if an earlier backup says so, or if it is the only writer of a
 // source with a database's files.
-func StoppedServers(services []Application, copies []BackupData, earlier []Backup) (names []string) {
+func StoppedDatabaseServers(services []Application, copies []BackupData, earlier []Backup) (names []string) {
 	known := databaseServerNames(earlier)
 	running := (&Backup{Data: copies}).ServerNames()
 	for _, d := range copies {
-		if name := d.PresumedServer(services); name != "" && len(d.Containers) == 0 {
+		if name := d.PresumedDatabaseServer(services); name != "" && len(d.Containers) == 0 {
 			known = append(known, name)
 		}
 	}
@@ -66,9 +66,9 @@ func StoppedServers(services []Application, copies []BackupData, earlier []Backu
 	return names
 }
 
-// PresumedServer returns the name of the only service or container that writes to the source, if the source has a
+// PresumedDatabaseServer returns the name of the only service or container that writes to the source, if the source has a
 // database's files but no server was found running on them. Otherwise it returns "".
-func (d BackupData) PresumedServer(services []Application) string {
+func (d BackupData) PresumedDatabaseServer(services []Application) string {
 	if len(d.Instances) == 0 || len(d.Servers()) > 0 {
 		return ""
 	}
@@ -93,7 +93,7 @@ func (d BackupData) IsUsedBy(name string, services []Application) bool {
 		if dir == "" || d.Path == "" {
 			return false
 		}
-		return Within(dir, d.Path) || Within(d.Path, dir)
+		return IsPathWithin(dir, d.Path) || IsPathWithin(d.Path, dir)
 	})
 }
 
@@ -103,16 +103,16 @@ func (a *Application) writesTo(d BackupData) bool {
 		if m.ReadOnly {
 			return false
 		}
-		if m.Type == MountVolume && SourceMatches(m.Source, d.Volume) {
+		if m.Type == MountVolume && MountSourceMatches(m.Source, d.Volume) {
 			return true
 		}
-		return d.Path != "" && SourceMatches(m.Directory(), d.Path)
+		return d.Path != "" && MountSourceMatches(m.Directory(), d.Path)
 	})
 }
 
-// MarkServers updates, in place, the services that are named in servers as database servers. A server whose tasks have
+// MarkDatabaseServers updates, in place, the services that are named in servers as database servers. A server whose tasks have
 // ended is marked as stopped, instead of as having finished its work.
-func MarkServers(services []Application, servers []string) {
+func MarkDatabaseServers(services []Application, servers []string) {
 	for i := range services {
 		a := &services[i]
 		if a.IsJob() || !slices.Contains(servers, a.Name) {

@@ -24,9 +24,9 @@ const (
 	ByReading     = database.ByReading     // the files are read while the server may write, so they may be inconsistent
 )
 
-// DatabasePart is the prefix in database.SERVICE, by which -only and -exclude select the source that holds a service's
+// DatabaseIDKind is the prefix in database.SERVICE, by which -only and -exclude select the source that holds a service's
 // database.
-const DatabasePart = "database"
+const DatabaseIDKind = "database"
 
 // LocalDatabase is a database server that was found running in a container on a host.
 type LocalDatabase struct {
@@ -55,7 +55,7 @@ type LocalDatabase struct {
 // the data directory is not inside dir.
 func (d LocalDatabase) In(dir string) string {
 	for _, p := range d.Paths {
-		if dir != "" && Within(p, dir) {
+		if dir != "" && IsPathWithin(p, dir) {
 			return "." + strings.TrimPrefix(p, strings.TrimSuffix(dir, "/"))
 		}
 	}
@@ -114,26 +114,26 @@ func (d LocalDatabase) Method() string {
 	if d.AppendOnly {
 		return ByPause
 	}
-	return UsualMethod(d.Kind)
+	return DefaultCopyMethod(d.Kind)
 }
 
 // CanBeCopiedBy reports whether a copy method is usable for the server: the method reaches all of the server's files,
 // or is ByReading, which promises no consistency.
 func (d LocalDatabase) CanBeCopiedBy(method string) bool {
-	_, isTool := database.ToolOf(method)
+	_, isTool := database.BackupToolForMethod(method)
 	reachesAllFiles := !d.Spread || d.LinkedLog && isTool
 	return reachesAllFiles || method == ByReading
 }
 
 // IsCache reports whether the server is probably a cache, which is meant to start empty.
-func (d LocalDatabase) IsCache() bool { return database.Named(d.Kind).IsCache && !d.AppendOnly }
+func (d LocalDatabase) IsCache() bool { return database.KindByName(d.Kind).IsCache && !d.AppendOnly }
 
-// UsualMethod returns the copy method that a backup tries first for most databases of a kind.
-func UsualMethod(kind string) string { return database.Named(kind).Method() }
+// DefaultCopyMethod returns the copy method that a backup tries first for most databases of a kind.
+func DefaultCopyMethod(kind string) string { return database.KindByName(kind).PreferredCopyMethod() }
 
 // Words returns the database's name for messages, such as "PostgreSQL of shop_db".
 func (d Database) Words() string {
-	if title := database.Named(d.Kind).Title; title != d.Name {
+	if title := database.KindByName(d.Kind).DisplayName; title != d.Name {
 		return title + " of " + d.Name
 	}
 	return d.Name
@@ -142,9 +142,9 @@ func (d Database) Words() string {
 // MethodWords returns a phrase that describes how the database is copied, for the end of a sentence.
 func (d Database) MethodWords() string {
 	if d.Lacks != "" {
-		return database.MethodWords(d.Method) + ", without " + d.Lacks
+		return database.DescribeCopyMethod(d.Method) + ", without " + d.Lacks
 	}
-	return database.MethodWords(d.Method)
+	return database.DescribeCopyMethod(d.Method)
 }
 
 // Expected returns d with the copy method that the next backup will probably end up using, given the last backup of its
@@ -172,7 +172,7 @@ func (d Database) Incrementally() Database {
 // IsByTool reports whether the database is copied by its own backup tool, such as pg_basebackup, which produces a new
 // data directory.
 func (d Database) IsByTool() bool {
-	_, found := database.ToolOf(d.Method)
+	_, found := database.BackupToolForMethod(d.Method)
 	return found
 }
 
@@ -188,19 +188,19 @@ func (d Database) IsStale() bool { return d.Method == ByOldSnapshot || d.Method 
 func (d Database) Flaw(source string) (description, remedy string) {
 	if d.Method == ByOldSnapshot {
 		return "no new snapshot of " + d.Words() + ", since the server could not be made to write one",
-			database.Named(d.Kind).Snapshot.Remedy
+			database.KindByName(d.Kind).Snapshot.FailureRemedy
 	}
 	if d.Method == ByFileAlone {
 		return d.Words() + " without its latest writes: its file is mounted alone, " +
-			"so its -wal file is in the container", LoneSQLiteRemedy
+			"so its -wal file is in the container", SQLiteFileMountRemedy
 	}
 	return "no consistent copy of " + d.Words() + ", only its files as they were read",
 		"To stop the database during the backup, give " + source + " a block with quiesce"
 }
 
-// LoneSQLiteRemedy is the advice for a SQLite file that is mounted without its directory. It explains how to move the
+// SQLiteFileMountRemedy is the advice for a SQLite file that is mounted without its directory. It explains how to move the
 // write-ahead log out of the container.
-const LoneSQLiteRemedy = "Stop the container with docker stop. If it is a task, first pause each node that can run " +
+const SQLiteFileMountRemedy = "Stop the container with docker stop. If it is a task, first pause each node that can run " +
 	"it with docker node update --availability pause, so that no new task starts. If the container still has the " +
 	"-wal file, copy it next to the database file with docker cp -a. Then mount the directory that contains both " +
 	"files instead, and make those nodes active again"

@@ -109,12 +109,12 @@ const HolderLabel = "io.requeen.holder"
 
 // Volume finds a volume that was looked at on the host; nil where it was not.
 func (h *Host) Volume(name string) *Volume {
-	return lists.Pointer(h.Volumes, func(v *Volume) bool { return v.Name == name })
+	return lists.FindPointer(h.Volumes, func(v *Volume) bool { return v.Name == name })
 }
 
 // Service finds a service among Services; nil where there is none of that name.
 func (s *Swarm) Service(name string) *ServiceScale {
-	return lists.Pointer(s.Services, func(service *ServiceScale) bool { return service.Name == name })
+	return lists.FindPointer(s.Services, func(service *ServiceScale) bool { return service.Name == name })
 }
 
 // Program is a program of a host, with all that it needs to run.

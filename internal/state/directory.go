@@ -68,7 +68,7 @@ func (s *Storage) Directory(id string) *LocalDirectory {
 	if s == nil {
 		return nil
 	}
-	return lists.Pointer(s.Directories, func(d *LocalDirectory) bool { return d.ID == id })
+	return lists.FindPointer(s.Directories, func(d *LocalDirectory) bool { return d.ID == id })
 }
 
 // DirectoryFault is the reason why the directory that a service uses on a node does not, or may not, hold the service's
@@ -82,20 +82,20 @@ const (
 	DirectoryRemoved       DirectoryFault = "removed"        // the directory is gone, and no task will create it
 	DirectoryNotMounted    DirectoryFault = "not_mounted"    // the share is not mounted, so the directory is local
 	DirectoryMountedLate   DirectoryFault = "mounted_late"   // the file system was mounted after a task started
-	DirectoryUnlisted      DirectoryFault = "unlisted"       // neither identity nor files could confirm the data
+	DirectoryUnverified    DirectoryFault = "unlisted"       // neither identity nor files could confirm the data
 	DirectoryMountsUnknown DirectoryFault = "mounts_unknown" // the mounts of the service's tasks could not be read
 )
 
 // IsCertain reports whether f is a confirmed problem. It is false for no fault, and for a check that could not be
 // completed.
 func (f DirectoryFault) IsCertain() bool {
-	return f != "" && f != DirectoryUnlisted && f != DirectoryMountsUnknown
+	return f != "" && f != DirectoryUnverified && f != DirectoryMountsUnknown
 }
 
 // IsOtherDirectory reports whether the directory may have replaced the one with the service's data. A backup of such a
 // directory must not displace the earlier backups.
 func (f DirectoryFault) IsOtherDirectory() bool {
-	return f == DirectoryReplaced || f == DirectoryUnlisted
+	return f == DirectoryReplaced || f == DirectoryUnverified
 }
 
 // HomeDirectory records which directory holds a service's data on a node.

@@ -92,9 +92,9 @@ func (b *Backup) StoredDamaged() bool {
 	return b.Checked != nil && b.Checked.Drill != nil && b.Checked.Drill.Damaged
 }
 
-// ShareDrills applies each backup's drill result to the backup's copies in the other repositories. It modifies the
+// PropagateDrillResults applies each backup's drill result to the backup's copies in the other repositories. It modifies the
 // backups in place, and skips copies that are unreadable or have a damaged object.
-func ShareDrills(repositories []Repository) {
+func PropagateDrillResults(repositories []Repository) {
 	drills := map[string][]Backup{} // by the backup's ID
 	for _, r := range repositories {
 		for _, b := range r.Backups {

@@ -39,7 +39,7 @@ func TestADrillHoldsForTheCopies(t *testing.T) {
 				c.change(&two)
 			}
 			all := []Repository{{Name: "nas", Backups: []Backup{one}}, {Name: "offsite", Backups: []Backup{two}}}
-			ShareDrills(all)
+			PropagateDrillResults(all)
 			if b := all[1].Backups[0]; (len(b.Suspect) > 0) != c.suspect {
 				t.Errorf("suspect for %q, %+v", b.Suspect, b.Checked)
 			}

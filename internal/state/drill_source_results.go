@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Failures returns "SOURCE: PROBLEM" for each source that failed the drill, in the form that Drill.Problem uses.
-func (d *Drill) Failures() (list []string) {
+// SourceProblems returns "SOURCE: PROBLEM" for each source that failed the drill, in the form that Drill.Problem uses.
+func (d *Drill) SourceProblems() (list []string) {
 	for _, source := range d.Data {
 		if source.Problem != "" {
 			list = append(list, source.Source+": "+source.Problem)
@@ -32,5 +32,5 @@ func (b *Backup) IsSuspectOnlyForSources() bool {
 		return false
 	}
 	d := b.Checked.Drill
-	return slices.Equal(b.Suspect, []string{d.Doubt()}) && d.Problem == strings.Join(d.Failures(), "; ")
+	return slices.Equal(b.Suspect, []string{d.Doubt()}) && d.Problem == strings.Join(d.SourceProblems(), "; ")
 }

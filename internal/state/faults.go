@@ -45,8 +45,8 @@ const (
 // the service's health directly.
 const FaultLostNode FaultKind = "lost-node"
 
-// NotRestored returns a Fault of the kind FaultNotRestored, for sources that a restore leaves out.
-func NotRestored(text string, sources ...string) Fault {
+// NewNotRestoredFault returns a Fault of the kind FaultNotRestored, for sources that a restore leaves out.
+func NewNotRestoredFault(text string, sources ...string) Fault {
 	return Fault{Kind: FaultNotRestored, Sources: sources, Text: text}
 }
 
@@ -68,7 +68,7 @@ func (d Debt) AllFaults() []Fault {
 		return d.Faults
 	}
 	return lists.Map(strings.Split(d.Fault, FaultSeparator), func(text string) Fault {
-		return MigrateFault(text, d.IsFaultOfData)
+		return ParseLegacyFault(text, d.IsFaultOfData)
 	})
 }
 

@@ -16,9 +16,9 @@ var (
 	legacyVolumePathPattern    = regexp.MustCompile(`/volumes/([^/]+)/_data`)
 )
 
-// MigrateFault converts a fault that an earlier release stored as text. It extracts the source IDs, so that the restore
+// ParseLegacyFault converts a fault that an earlier release stored as text. It extracts the source IDs, so that the restore
 // which the text recommends still clears the fault. If the text names no source, only an approval clears a data fault.
-func MigrateFault(text string, isOfData bool) Fault {
+func ParseLegacyFault(text string, isOfData bool) Fault {
 	f := Fault{Kind: FaultDefinition, Text: text}
 	if isOfData {
 		f.Kind = FaultNotRestored

@@ -25,8 +25,8 @@ const (
 // SampledFile is one entry of a FileSample: a hash of a file's base name, followed by its approximate size.
 type SampledFile string
 
-// SampleFile returns the FileSample entry for a file with the given path and size.
-func SampleFile(name string, size int64) SampledFile {
+// NewSampledFile returns the FileSample entry for a file with the given path and size.
+func NewSampledFile(name string, size int64) SampledFile {
 	sum := sha256.Sum256([]byte(path.Base(name)))
 	sum[sampleNameDigits/2] = byte(bits.Len64(uint64(size)))
 	return SampledFile(hex.EncodeToString(sum[:sampleEntryDigits/2]))
@@ -99,9 +99,9 @@ func (s FileSample) Lacking(earlier FileSample) (count int) {
 	return count
 }
 
-// WithinRangeOf returns the entries of s that the sample of a later backup would contain if their files still existed.
+// TruncatedToRangeOf returns the entries of s that the sample of a later backup would contain if their files still existed.
 // It drops the entries that new files have pushed off the end of the later sample, if that sample is full.
-func (s FileSample) WithinRangeOf(later FileSample) FileSample {
+func (s FileSample) TruncatedToRangeOf(later FileSample) FileSample {
 	if later.Len() < maxBackupSampleLength {
 		return s
 	}

@@ -9,10 +9,10 @@ func TestFileSample(t *testing.T) {
 	var forwards, backwards, grown, truncated, others FileSample
 	for i := range 200 {
 		name := fmt.Sprint("uploads/", i)
-		forwards = forwards.Offer(SampleFile(name, 5000))
-		backwards = backwards.Offer(SampleFile(fmt.Sprint("./app/uploads/", 199-i), 5000))
-		grown, truncated = grown.With(SampleFile(name, 90000)), truncated.With(SampleFile(name, 100))
-		others = others.With(SampleFile(name+".new", 5000))
+		forwards = forwards.Offer(NewSampledFile(name, 5000))
+		backwards = backwards.Offer(NewSampledFile(fmt.Sprint("./app/uploads/", 199-i), 5000))
+		grown, truncated = grown.With(NewSampledFile(name, 90000)), truncated.With(NewSampledFile(name, 100))
+		others = others.With(NewSampledFile(name+".new", 5000))
 	}
 	if forwards != backwards || forwards.Len() != maxBackupSampleLength {
 		t.Errorf("the order or the top directory matters: %s and %s", forwards, backwards)

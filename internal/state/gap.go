@@ -19,11 +19,11 @@ const (
 	maxRecordedGaps    = 3               // limited, so that retention also works if every interval is a gap
 )
 
-// Gaps returns the recent gaps between the regular backups of a backup block, oldest first. A gap that is still open
+// RecentBackupGaps returns the recent gaps between the regular backups of a backup block, oldest first. A gap that is still open
 // ends at now. Each new manifest stores the result, because gaps can't be computed later: retention also leaves long
 // intervals.
-func Gaps(block string, maxAge time.Duration, backups []Backup, now time.Time) []Gap {
-	misdated := Misdated(backups, now)
+func RecentBackupGaps(block string, maxAge time.Duration, backups []Backup, now time.Time) []Gap {
+	misdated := FutureDatedBackupIDs(backups, now)
 	regular := lists.Filter(backups, func(b Backup) bool {
 		return b.Backup == block && b.Kind == KindRegular && !slices.Contains(misdated, b.ID)
 	})
@@ -35,14 +35,14 @@ func Gaps(block string, maxAge time.Duration, backups []Backup, now time.Time) [
 	if now.Sub(newest.TakenAt) > max(minBackupGap, maxAge*3/2) {
 		gaps = append(gaps, Gap{From: newest.TakenAt, To: now})
 	}
-	if len(gaps) == 0 || now.Sub(gaps[len(gaps)-1].To) > ChangeRetention {
+	if len(gaps) == 0 || now.Sub(gaps[len(gaps)-1].To) > DataChangeRetention {
 		return nil
 	}
 	return gaps[max(0, len(gaps)-maxRecordedGaps):]
 }
 
-// WithoutGaps returns the time at, moved back as if each gap before it had lasted no longer than interval.
-func WithoutGaps(at time.Time, gaps []Gap, interval time.Duration) time.Time {
+// TimeWithoutGaps returns the time at, moved back as if each gap before it had lasted no longer than interval.
+func TimeWithoutGaps(at time.Time, gaps []Gap, interval time.Duration) time.Time {
 	for _, g := range slices.Backward(gaps) {
 		if end := g.From.Add(interval); at.After(end) {
 			at = at.Add(-min(at.Sub(end), max(0, g.To.Sub(end))))
@@ -51,8 +51,8 @@ func WithoutGaps(at time.Time, gaps []Gap, interval time.Duration) time.Time {
 	return at
 }
 
-// Misdated returns the IDs of the backups that are dated in the future, or that were when another backup was made.
-func Misdated(backups []Backup, now time.Time) (ids []string) {
+// FutureDatedBackupIDs returns the IDs of the backups that are dated in the future, or that were when another backup was made.
+func FutureDatedBackupIDs(backups []Backup, now time.Time) (ids []string) {
 	var recorded []string
 	for i := range backups {
 		recorded = lists.AppendNew(recorded, backups[i].Misdated...)

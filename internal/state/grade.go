@@ -15,8 +15,8 @@ const (
 	// GradeRuined means that the copy's database can't start, that the copy failed a drill, or that its service had
 	// started again with empty data.
 	GradeRuined
-	// GradeTorn means that the copy had to be a consistent point-in-time copy, and is not.
-	GradeTorn
+	// GradeInconsistent means that the copy had to be a consistent point-in-time copy, and is not.
+	GradeInconsistent
 	// GradeSuspect means that the source has lost rows, bytes or files since an earlier backup, perhaps on purpose.
 	GradeSuspect
 	// GradeStale means that the copy has an earlier state of a database, without the writes that the server kept
@@ -25,8 +25,8 @@ const (
 	// GradeIncomplete means that individual stored files are damaged. A restore brings back the others, and lists the
 	// damaged ones.
 	GradeIncomplete
-	// GradeBusy means that ordinary files changed while they were read, which may happen in every backup.
-	GradeBusy
+	// GradeChangedWhileRead means that ordinary files changed while they were read, which may happen in every backup.
+	GradeChangedWhileRead
 	// GradeGood means that the copy has no known defect.
 	GradeGood
 )
@@ -40,7 +40,7 @@ func (g Grade) CanStart() bool { return g >= GradeSuspect }
 func (g Grade) IsTrusted() bool { return g >= GradeIncomplete }
 
 // IsGood reports whether a copy of this grade protects its application, so that retention may delete an older copy.
-func (g Grade) IsGood() bool { return g >= GradeBusy }
+func (g Grade) IsGood() bool { return g >= GradeChangedWhileRead }
 
 // Grade returns the grade that the copy had when it was made, regardless of later checks and drills. It returns
 // GradeAbsent if d is nil.
@@ -56,15 +56,15 @@ func (d *BackupData) Grade() Grade {
 	case d.IsSuspect() && len(d.Crashing) > 0:
 		return GradeRuined
 	case slices.ContainsFunc(d.Databases, wasReadLive):
-		return GradeTorn
+		return GradeInconsistent
 	case d.Disturbed && !d.Busy && !isStale:
-		return GradeTorn
+		return GradeInconsistent
 	case d.IsSuspect():
 		return GradeSuspect
 	case isStale:
 		return GradeStale
 	case d.Busy:
-		return GradeBusy
+		return GradeChangedWhileRead
 	}
 	return GradeGood
 }

@@ -2,9 +2,9 @@ package state
 
 import "slices"
 
-// Holder identifies on whose behalf requeen runs holder containers, which are idle containers that keep docker prune
+// HolderOwner identifies on whose behalf requeen runs holder containers, which are idle containers that keep docker prune
 // from deleting volumes and images. Exactly one field is set.
-type Holder struct {
+type HolderOwner struct {
 	Service string // the name of a service that a run has stopped temporarily
 	Restore string // the ID of a restore, a recovery or a move
 	// StoppedService and StoppedContainer are the name of a service or container that a run has stopped permanently.
@@ -13,7 +13,7 @@ type Holder struct {
 
 // KeepsStopped reports whether the swarm still records that the service or the restore's workloads that h identifies
 // must stay stopped. The old swarm of a finished move stays stopped, so that the move can be undone.
-func (s *Swarm) KeepsStopped(h Holder) bool {
+func (s *Swarm) KeepsStopped(h HolderOwner) bool {
 	if h.Service != "" {
 		service := s.Service(h.Service)
 		return service != nil && service.Scale != "" && !service.ScaledBack

@@ -115,7 +115,7 @@ func (s *Storage) Copy(id string) *LocalCopy {
 	if s == nil {
 		return nil
 	}
-	return lists.Pointer(s.Copies, func(c *LocalCopy) bool { return c.ID == id })
+	return lists.FindPointer(s.Copies, func(c *LocalCopy) bool { return c.ID == id })
 }
 
 // IsCopyKnownEmpty reports whether a host's copy of a volume or directory was measured and found empty. s may be nil.
@@ -124,9 +124,9 @@ func IsCopyKnownEmpty(s *Storage, id string) bool {
 	return c != nil && c.IsEmpty
 }
 
-// LeftBehindNode is the pseudo node name in the ID that LeftBehindSource returns. It marks a host's record of having
+// SetAsidePseudoNode is the pseudo node name in the ID that SetAsideSourceID returns. It marks a host's record of having
 // renamed an outdated copy of a source out of the way.
-const LeftBehindNode = "left.behind"
+const SetAsidePseudoNode = "left.behind"
 
 // Words describes the size and the last change of a measured copy, as the rest of a sentence about that copy.
 func (c LocalCopy) Words() string {
@@ -136,9 +136,9 @@ func (c LocalCopy) Words() string {
 	return "has " + words.Size(c.Bytes) + ", and was last changed at " + words.Time(c.ChangedAt)
 }
 
-// LeftBehindSource returns the ID under which a host records that it has set aside (renamed and kept) its outdated copy
+// SetAsideSourceID returns the ID under which a host records that it has set aside (renamed and kept) its outdated copy
 // of the source with the given ID.
-func LeftBehindSource(id string) string {
+func SetAsideSourceID(id string) string {
 	kind, name, _ := strings.Cut(id, ".")
-	return kind + "." + SourceName(SourceSubject(name), LeftBehindNode)
+	return kind + "." + SourceName(SourceVolumeOrPath(name), SetAsidePseudoNode)
 }

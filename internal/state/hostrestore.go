@@ -10,7 +10,7 @@ import (
 
 // HostRestore is what a host remembers of a restore of one volume or directory.
 type HostRestore struct {
-	// ID is the restore's, with the source as SourceKey behind a dot.
+	// ID is the restore's, with the source as SourceKeyOnHost behind a dot.
 	ID      string       `json:"id"`
 	Cluster string       `json:"cluster,omitempty"` // the cluster block's label
 	Place   string       `json:"place"`             // the directory, without links
@@ -43,20 +43,20 @@ const (
 
 // Restore is what the host remembers of a restore's source, nil where it knows nothing.
 func (h *Host) Restore(id, source string) *HostRestore {
-	return lists.Pointer(h.DataRestores, func(r *HostRestore) bool { return r.ID == id+"."+SourceKey(source) })
+	return lists.FindPointer(h.DataRestores, func(r *HostRestore) bool { return r.ID == id+"."+SourceKeyOnHost(source) })
 }
 
 // IsSettingAside reports whether the host has begun to set aside its left-behind copy of a source, and not finished.
 func (h *Host) IsSettingAside(source string) bool {
 	return slices.ContainsFunc(h.DataRestores, func(r HostRestore) bool {
-		return r.Phase != RestoreDone && strings.HasSuffix(r.ID, "."+SourceKey(LeftBehindSource(source)))
+		return r.Phase != RestoreDone && strings.HasSuffix(r.ID, "."+SourceKeyOnHost(SetAsideSourceID(source)))
 	})
 }
 
 // LastRestoreOf returns the ID of the newest restore that has brought a whole source to the host, or "".
 func (h *Host) LastRestoreOf(source string) (newest string) {
 	for _, r := range h.DataRestores {
-		if id, key, _ := strings.Cut(r.ID, "."); key == SourceKey(source) && r.Phase == RestoreDone && !r.IsPartial {
+		if id, key, _ := strings.Cut(r.ID, "."); key == SourceKeyOnHost(source) && r.Phase == RestoreDone && !r.IsPartial {
 			newest = max(newest, id)
 		}
 	}

@@ -7,8 +7,8 @@ import (
 
 // These constants name Docker's two image stores, and are the values of BackupImage.Store.
 const (
-	StoreClassic    = "classic"
-	StoreContainerd = "containerd"
+	ImageStoreClassic    = "classic"
+	ImageStoreContainerd = "containerd"
 )
 
 // BackupImage describes an image that is stored in a backup.
@@ -41,9 +41,9 @@ func SplitImage(reference string) (tag, digest string) {
 	return tag, digest
 }
 
-// LocalTag returns the tag that a restore gives to an image when it loads it. Loading may not preserve a digest or an
+// LoadedImageTag returns the tag that a restore gives to an image when it loads it. Loading may not preserve a digest or an
 // ID, so a reference with one gets a special tag, which no registry has.
-func LocalTag(reference string) string {
+func LoadedImageTag(reference string) string {
 	tag, digest := SplitImage(reference)
 	switch {
 	case IsImageID(reference):
@@ -54,8 +54,10 @@ func LocalTag(reference string) string {
 	return tag
 }
 
-// IsPinned reports whether an image reference contains a digest or is an image ID, so that it can't change like a tag.
-func IsPinned(reference string) bool { return strings.Contains(reference, "@") || IsImageID(reference) }
+// IsPinnedImage reports whether an image reference contains a digest or is an image ID, so that it can't change like a tag.
+func IsPinnedImage(reference string) bool {
+	return strings.Contains(reference, "@") || IsImageID(reference)
+}
 
 // ShortDigest returns the first twelve hexadecimal digits of a digest, without the prefix sha256:.
 func ShortDigest(digest string) string {
@@ -79,28 +81,28 @@ type RegistryAnswer struct {
 }
 
 // IsLocalImage reports whether an image reference can't be pulled from any registry: it is an ID, begins with
-// localhost/, or has a tag that LocalTag created.
+// localhost/, or has a tag that LoadedImageTag created.
 func IsLocalImage(reference string) bool {
 	return IsImageID(reference) ||
 		strings.HasPrefix(reference, "localhost/") ||
 		strings.Contains(reference, ":requeen-")
 }
 
-// NamesRegistry reports whether an image reference begins with the hostname of a registry.
-func NamesRegistry(reference string) bool {
+// HasRegistryHost reports whether an image reference begins with the hostname of a registry.
+func HasRegistryHost(reference string) bool {
 	host, _, hasPath := strings.Cut(reference, "/")
 	return hasPath && strings.ContainsAny(host, ".:")
 }
 
-// IsPinOf reports whether pin is a reference by which a restore may have pinned tag to an exact image: either the tag
-// with a digest, or a tag of the same repository that LocalTag created.
-func IsPinOf(pin, tag string) bool {
-	if IsPinned(tag) || IsLocalImage(tag) {
+// IsPinnedFormOfTag reports whether pin is a reference by which a restore may have pinned tag to an exact image: either the tag
+// with a digest, or a tag of the same repository that LoadedImageTag created.
+func IsPinnedFormOfTag(pin, tag string) bool {
+	if IsPinnedImage(tag) || IsLocalImage(tag) {
 		return false
 	}
 	name, _ := SplitImage(pin)
-	localTag := LocalTag(tag)
-	if name == localTag && IsPinned(pin) {
+	localTag := LoadedImageTag(tag)
+	if name == localTag && IsPinnedImage(pin) {
 		return true
 	}
 	return strings.HasPrefix(name, ImageRepository(localTag)+":requeen-")

@@ -61,7 +61,7 @@ func (d BackupData) Links() []Link {
 // LiesIn reports whether the real path of d was inside that of outer, or equal to it. It returns false if either source
 // has no RealPath.
 func (d BackupData) LiesIn(outer BackupData) bool {
-	return d.RealPath() != "" && outer.RealPath() != "" && Within(d.RealPath(), outer.RealPath())
+	return d.RealPath() != "" && outer.RealPath() != "" && IsPathWithin(d.RealPath(), outer.RealPath())
 }
 
 // ExcludedPath is a directory or file that applications mount, and whose content a backup omits on purpose.

@@ -23,22 +23,22 @@ type SeenLink struct {
 	ModifiedAt time.Time `json:"modified_at"`
 }
 
-// IsVacant reports whether the path resolves to nothing, or to an empty directory.
-func (p LinkedPath) IsVacant() bool { return p.Kind == PathMissing || p.Kind == PathEmpty }
+// IsMissingOrEmpty reports whether the path resolves to nothing, or to an empty directory.
+func (p LinkedPath) IsMissingOrEmpty() bool { return p.Kind == PathMissing || p.Kind == PathEmpty }
 
 // LinkedPath returns the observed symbolic links on the way to a path. It returns nil if there are none, or if the path
 // was not checked.
 func (h *Host) LinkedPath(path string) *LinkedPath {
-	return lists.Pointer(h.LinkedPaths, func(p *LinkedPath) bool { return p.Path == path })
+	return lists.FindPointer(h.LinkedPaths, func(p *LinkedPath) bool { return p.Path == path })
 }
 
-// MovedLinks returns the symbolic links on the way to a path that are new or have another target than when the source
+// ChangedLinks returns the symbolic links on the way to a path that are new or have another target than when the source
 // was backed up. backup is the ID of the backup that holds the source.
 //
 // A backup records no links for a path inside a directory, or for a path that was declared later, and older releases
 // recorded none for a declared source. A link that the backup can't have recorded counts as unchanged if it is older
 // than the backup.
-func (d BackupData) MovedLinks(observed LinkedPath, backupID string) (moved []Link) {
+func (d BackupData) ChangedLinks(observed LinkedPath, backupID string) (moved []Link) {
 	if d.Resolved.isForPath(observed.Path) {
 		return d.Resolved.changedLinks(observed)
 	}
@@ -63,7 +63,7 @@ func (d BackupData) MovedLinks(observed LinkedPath, backupID string) (moved []Li
 // point of an unmounted disk. A target with data needs one if the restore replaces data; other restores do not write
 // there.
 func (d BackupData) NeedsLinkApproval(observed LinkedPath, machineID string, replacesData bool) bool {
-	if observed.IsVacant() {
+	if observed.IsMissingOrEmpty() {
 		return d.Machine != "" && d.Machine == MachineMark(machineID)
 	}
 	return replacesData
@@ -80,9 +80,9 @@ func (d BackupData) readTime(backupID string) time.Time {
 	return at
 }
 
-// LinkChange returns a clause that describes how a symbolic link differs from the one that the backup recorded.
-func (d BackupData) LinkChange(l Link) string {
-	if was := lists.Pointer(d.Links(), func(o *Link) bool { return o.Path == l.Path }); was != nil {
+// DescribeLinkChange returns a clause that describes how a symbolic link differs from the one that the backup recorded.
+func (d BackupData) DescribeLinkChange(l Link) string {
+	if was := lists.FindPointer(d.Links(), func(o *Link) bool { return o.Path == l.Path }); was != nil {
 		return "the link " + l.Path + " points to " + l.Target + ", but pointed to " + was.Target + " when the backup was made"
 	}
 	return "the link " + l.Path + " points to " + l.Target + ", and is new or was replaced since the backup"

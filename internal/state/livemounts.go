@@ -40,16 +40,16 @@ type LiveMount struct {
 func (m LiveMount) PlaceIn(volume, directory string) string {
 	switch {
 	case volume != "" && volume == m.Volume:
-		return Below(path.Join(volume, m.Subpath), volume)
-	case directory != "" && Within(m.Path, directory):
-		return Below(m.Path, directory)
+		return RelativePath(path.Join(volume, m.Subpath), volume)
+	case directory != "" && IsPathWithin(m.Path, directory):
+		return RelativePath(m.Path, directory)
 	}
 	return ""
 }
 
-// ForeignOwner is the value of MountedPlace.Owner if the owner maps to no user in the container, as after a change of
+// UnmappedOwner is the value of MountedPlace.Owner if the owner maps to no user in the container, as after a change of
 // userns-remap.
-const ForeignOwner = -1
+const UnmappedOwner = -1
 
 // MountedPlace describes a mounted path of a source from the view of the container that mounted it.
 type MountedPlace struct {

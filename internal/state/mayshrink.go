@@ -33,7 +33,7 @@ func LogAndCacheNames() []string {
 func (d BackupData) HasLogOrCacheName() bool {
 	name := d.Path
 	if d.Anonymous != "" {
-		name = SourceSubject(d.Name)
+		name = SourceVolumeOrPath(d.Name)
 	} else if d.Kind == DataVolume {
 		name = d.Volume
 	}
@@ -49,5 +49,5 @@ func IsLogOrCacheName(name string) bool {
 	}
 	base := strings.ToLower(path.Base(name))
 	lastWord := base[strings.LastIndexAny(base, "_-.")+1:]
-	return slices.Contains(LogAndCacheNames(), lastWord) || Within(name, "/var/log") || Within(name, "/var/cache")
+	return slices.Contains(LogAndCacheNames(), lastWord) || IsPathWithin(name, "/var/log") || IsPathWithin(name, "/var/cache")
 }

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// StoreLabel is the service label that names the replicated store of which the service's data are a member.
-	StoreLabel = "io.requeen.store"
-	// NoStore is the value of StoreLabel for a service that is a member of no replicated store.
-	NoStore = "none"
+	// ReplicatedStoreLabel is the service label that names the replicated store of which the service's data are a member.
+	ReplicatedStoreLabel = "io.requeen.store"
+	// NoReplicatedStore is the value of ReplicatedStoreLabel for a service that is a member of no replicated store.
+	NoReplicatedStore = "none"
 )
 
 // Membership describes a source's part in a replicated store: a database that has, or may have, members on several
@@ -43,15 +43,15 @@ type Membership struct {
 // unrelated stores may too. It returns "" if the source belongs to no store. m may be nil.
 func (m *Membership) StoreKey(application string) string {
 	switch {
-	case m == nil || m.Label == NoStore:
+	case m == nil || m.Label == NoReplicatedStore:
 		return ""
 	case m.Label != "":
 		return "/" + m.Label
 	case m.IsAlone:
 		return ""
-	case database.IsRefilled(m.Kind) && m.Group == "":
+	case database.RestoreRebuildsSecondaries(m.Kind) && m.Group == "":
 		return ""
-	case database.IsRefilled(m.Kind): // a standby may be in another application
+	case database.RestoreRebuildsSecondaries(m.Kind): // a standby may be in another application
 		return "//" + m.Group
 	}
 	return application + "/" + m.Kind
@@ -60,7 +60,7 @@ func (m *Membership) StoreKey(application string) string {
 // IsAskedAtBackup reports whether a backup queries this kind of server for its replication role and peers. PostgreSQL
 // needs no query, because its files show them.
 func (d Database) IsAskedAtBackup() bool {
-	return database.Named(d.Kind).HasMembers && d.Kind != PostgreSQL
+	return database.KindByName(d.Kind).SupportsReplication && d.Kind != PostgreSQL
 }
 
 // memberships returns a Membership for each of the source's servers that may belong to a replicated store. For a backup
@@ -104,7 +104,7 @@ func (d *BackupData) AsMember() *Membership {
 type ReplicatedStore []*BackupData
 
 // ReplicatedStores groups the backup's sources into replicated databases. Servers that report different groups belong
-// to different stores, unless StoreLabel joins them.
+// to different stores, unless ReplicatedStoreLabel joins them.
 func (b *Backup) ReplicatedStores() (list []ReplicatedStore) {
 	var members []*BackupData
 	key := func(d *BackupData) string { return d.AsMember().StoreKey(d.Application) }
@@ -117,11 +117,11 @@ func (b *Backup) ReplicatedStores() (list []ReplicatedStore) {
 			}
 		}
 	}
-	for _, candidates := range words.Alike(members, key) {
+	for _, candidates := range words.GroupBy(members, key) {
 		mayJoinAnyGroup := func(d *BackupData) bool { return d.AsMember().Group == "" || d.AsMember().Label != "" }
 		groups := [][]*BackupData{candidates}
 		if !slices.ContainsFunc(candidates, mayJoinAnyGroup) {
-			groups = words.Alike(candidates, func(d *BackupData) string { return d.AsMember().Group })
+			groups = words.GroupBy(candidates, func(d *BackupData) string { return d.AsMember().Group })
 		}
 		for _, store := range groups {
 			split := ReplicatedStore(store).splitClonedApplications()
@@ -208,7 +208,7 @@ func (s ReplicatedStore) IsShown() bool {
 func (s ReplicatedStore) IsSharded() bool {
 	return slices.ContainsFunc(s, func(d *BackupData) bool {
 		m := d.AsMember()
-		isLegacyRedisCluster := m.Role == database.Peer && database.FollowsAnyPrimary(m.Kind)
+		isLegacyRedisCluster := m.Role == database.Peer && database.SecondariesResyncFromOlderPrimary(m.Kind)
 		return m.Shard != "" || isLegacyRedisCluster
 	})
 }
@@ -227,7 +227,7 @@ func (s ReplicatedStore) SurvivesWith(staying ReplicatedStore) bool {
 			})
 		}
 		mayBePrimary := m.Role == database.Primary || m.Role == ""
-		return mayBePrimary && database.NeedsItsPrimary(s.Kind())
+		return mayBePrimary && database.LacksAutomaticFailover(s.Kind())
 	}
 	isPrimary := func(d *BackupData) bool { return d.AsMember().Role == database.Primary }
 	canElect := !s.IsSharded() || lists.Count(staying, isPrimary)*2 > lists.Count(s, isPrimary)
@@ -241,7 +241,7 @@ func (s ReplicatedStore) IsApart() bool {
 		return db.IsByTool() || db.Method == BySnapshot || db.Method == ByNothing
 	}
 	asFiles := lists.Filter(s, func(d *BackupData) bool { return !slices.ContainsFunc(d.Databases, isCopiedByServer) })
-	if len(asFiles) <= 1 || database.IsRefilled(s.Kind()) {
+	if len(asFiles) <= 1 || database.RestoreRebuildsSecondaries(s.Kind()) {
 		return false
 	}
 	moments := lists.Set(lists.Map(asFiles, func(d *BackupData) string { return d.AsMember().Moment }))
@@ -268,7 +268,7 @@ func (s ReplicatedStore) Words() string {
 	if label := s[0].AsMember().Label; label != "" {
 		return "the store " + label
 	}
-	title := cmp.Or(database.Named(s.Kind()).Title, s.Kind())
+	title := cmp.Or(database.KindByName(s.Kind()).DisplayName, s.Kind())
 	if s[0].Application == "" {
 		return title
 	}
@@ -278,5 +278,5 @@ func (s ReplicatedStore) Words() string {
 // IsRefilled reports whether the member is a secondary that a restore fills from its primary's copy, regardless of its
 // own copy.
 func (m *Membership) IsRefilled() bool {
-	return database.IsRefilled(m.Kind) && m.Role == database.Secondary
+	return database.RestoreRebuildsSecondaries(m.Kind) && m.Role == database.Secondary
 }

@@ -21,7 +21,7 @@ func TestWhichDataAreOneStore(t *testing.T) {
 		"one that gave no answer":                  {[]*Membership{redis("primary", "a"), redis("", "")}, "n0 n1"},
 		"two kinds":                                {[]*Membership{{Kind: "etcd"}, {Kind: "NATS"}}, ""},
 		"a label joins them":                       {[]*Membership{{Label: "events"}, {Label: "events", IsAlone: true}}, "n0 n1 shown"},
-		"a label parts them":                       {[]*Membership{{Kind: "etcd"}, {Kind: "etcd", Label: NoStore}}, ""},
+		"a label parts them":                       {[]*Membership{{Kind: "etcd"}, {Kind: "etcd", Label: NoReplicatedStore}}, ""},
 		"a backup by an older release":             {[]*Membership{nil, nil}, "n0 n1"},
 	} {
 		var b Backup

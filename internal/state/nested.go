@@ -37,14 +37,14 @@ func (d BackupData) IsNestedIn(outer BackupData) bool {
 // Omits reports whether the copy of directory d omits the files of the source nested, because they are backed up
 // separately.
 func (d BackupData) Omits(nested BackupData) bool {
-	return WithinAny(nested.Subject(), d.NestedPaths()) || WithinAny(nested.RealPath(), d.NestedPaths())
+	return IsPathWithinAny(nested.Subject(), d.NestedPaths()) || IsPathWithinAny(nested.RealPath(), d.NestedPaths())
 }
 
 // HasPathsOfOthers reports whether the directory contains paths that belong to other applications: owned paths or
 // nested sources.
 func (d BackupData) HasPathsOfOthers() bool { return len(d.Owned)+len(d.NestedPaths()) > 0 }
 
-// WithinAny reports whether a path equals one of the directories, or lies inside one.
-func WithinAny(name string, dirs []string) bool {
-	return slices.ContainsFunc(dirs, func(dir string) bool { return Within(name, dir) })
+// IsPathWithinAny reports whether a path equals one of the directories, or lies inside one.
+func IsPathWithinAny(name string, dirs []string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return IsPathWithin(name, dir) })
 }

@@ -95,7 +95,7 @@ func (d BackupData) Narrowed(name string, in Inside) BackupData {
 	inner := d
 	inner.Kind = DataDirectory
 	inner.Name = name
-	inner.Path = SourceSubject(name)
+	inner.Path = SourceVolumeOrPath(name)
 	inner.Volume = ""
 	inner.Inside = &in
 	inner.Found = true
@@ -110,7 +110,7 @@ func (d BackupData) Narrowed(name string, in Inside) BackupData {
 		inner.Layout.Real = path.Join(d.Layout.Real, in.Path)
 	}
 	for _, db := range d.Databases {
-		if db.Directory = Below(db.Directory, in.Path); db.Directory == "" {
+		if db.Directory = RelativePath(db.Directory, in.Path); db.Directory == "" {
 			continue
 		}
 		inner.Databases = append(inner.Databases, db)
@@ -120,20 +120,20 @@ func (d BackupData) Narrowed(name string, in Inside) BackupData {
 	}
 	inner.Places = nil
 	for _, p := range d.Places {
-		if p.Path = Below(p.Path, in.Path); p.Path != "" {
+		if p.Path = RelativePath(p.Path, in.Path); p.Path != "" {
 			inner.Places = append(inner.Places, p)
 		}
 	}
 	for _, i := range d.Instances {
-		if i.Directory = Below(i.Directory, in.Path); i.Directory != "" {
+		if i.Directory = RelativePath(i.Directory, in.Path); i.Directory != "" {
 			inner.Instances = append(inner.Instances, i)
 		}
 	}
 	return inner
 }
 
-// Below returns the path name relative to dir, such as "." or "./data". It returns "" if name is outside dir.
-func Below(name, dir string) string {
+// RelativePath returns the path name relative to dir, such as "." or "./data". It returns "" if name is outside dir.
+func RelativePath(name, dir string) string {
 	return LocalDatabase{Paths: []string{path.Join("/", name)}}.In(path.Join("/", dir))
 }
 
@@ -142,18 +142,18 @@ func Below(name, dir string) string {
 // restored whole, and while its server is stopped.
 func (d BackupData) IsSeparable(o OwnedPath) bool {
 	return !slices.ContainsFunc(d.Databases, func(db Database) bool {
-		if Below(db.Directory, o.Path) != "" {
+		if RelativePath(db.Directory, o.Path) != "" {
 			return !slices.Contains(o.Users, db.Name)
 		}
-		return db.Kind != SQLite && Below(o.Path, db.Directory) != ""
+		return db.Kind != SQLite && RelativePath(o.Path, db.Directory) != ""
 	})
 }
 
-// Outermost returns the paths that are not inside another path of the list.
-func Outermost(list []OwnedPath) []OwnedPath {
+// OutermostPaths returns the paths that are not inside another path of the list.
+func OutermostPaths(list []OwnedPath) []OwnedPath {
 	return slices.DeleteFunc(slices.Clone(list), func(inner OwnedPath) bool {
 		return slices.ContainsFunc(list, func(o OwnedPath) bool {
-			return o.Path != inner.Path && Within(inner.Path, o.Path)
+			return o.Path != inner.Path && IsPathWithin(inner.Path, o.Path)
 		})
 	})
 }
@@ -161,12 +161,12 @@ func Outermost(list []OwnedPath) []OwnedPath {
 // IsNamedBy reports whether a pattern such as application.shop matches one of the path's applications. It returns false
 // for an empty list of patterns.
 func (o OwnedPath) IsNamedBy(patterns []string) bool {
-	return len(patterns) > 0 && Includes(patterns, o.Applications...)
+	return len(patterns) > 0 && IncludesApplication(patterns, o.Applications...)
 }
 
 // HasSubpathIn reports whether the mount is a volume subpath that lies in dir, which is a host path inside that
 // volume's directory in Docker's data root.
 func (m DataMount) HasSubpathIn(dir string) bool {
 	_, below, isInVolume := strings.Cut(dir, "/volumes/"+m.Source+"/_data/")
-	return isInVolume && m.Subpath != "" && Within(m.Subpath, below)
+	return isInVolume && m.Subpath != "" && IsPathWithin(m.Subpath, below)
 }

@@ -10,11 +10,11 @@ import (
 // applicationPrefix precedes an application's name in the -only flag, in the attribute include, and in Backup.Only.
 const applicationPrefix = "application."
 
-// Includes reports whether a pattern such as application.shop matches one of the named applications. An empty list of
+// IncludesApplication reports whether a pattern such as application.shop matches one of the named applications. An empty list of
 // patterns includes everything.
-func Includes(patterns []string, applications ...string) bool {
+func IncludesApplication(patterns []string, applications ...string) bool {
 	return len(patterns) == 0 || slices.ContainsFunc(applications, func(name string) bool {
-		return NamedBy(patterns, applicationPrefix+name)
+		return AnyPatternMatches(patterns, applicationPrefix+name)
 	})
 }
 
@@ -30,15 +30,15 @@ func (b *Backup) HoldsParts(parts []string) bool {
 			return true
 		}
 		if strings.HasPrefix(part, applicationPrefix) {
-			return !NamedBy(b.Only, part)
+			return !AnyPatternMatches(b.Only, part)
 		}
-		isNamed := func(c BackupContainer) bool { return NamedBy([]string{part}, c.ID()) }
+		isNamed := func(c BackupContainer) bool { return AnyPatternMatches([]string{part}, c.ID()) }
 		return !b.Holds(part) && !slices.ContainsFunc(b.Containers, isNamed)
 	}
 	return len(parts) > 0 && !slices.ContainsFunc(parts, lacks)
 }
 
-// ApplicationParts returns application.NAME for each name, which is the form that the -only flag takes.
-func ApplicationParts(names []string) []string {
+// ApplicationIDs returns application.NAME for each name, which is the form that the -only flag takes.
+func ApplicationIDs(names []string) []string {
 	return lists.Map(names, func(name string) string { return applicationPrefix + name })
 }

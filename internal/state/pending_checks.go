@@ -87,10 +87,10 @@ type Debt struct {
 
 // These constants are the values of Debt.Action, which records what a run did to a service or container.
 const (
-	DebtStopped   = "stopped"
-	DebtRestarted = "restarted"
-	DebtStarted   = "started"
-	DebtRestored  = "restored"
+	ActionStopped   = "stopped"
+	ActionRestarted = "restarted"
+	ActionStarted   = "started"
+	ActionRestored  = "restored"
 )
 
 // NodeVolume identifies a Docker volume on a specific node.

@@ -4,9 +4,9 @@ import "time"
 
 // These constants are the values of Proof.Result.
 const (
-	Proved      = "proved"     // the application came back from the backup
-	ProofFailed = "failed"     // the application did not come back from the backup
-	NotJudged   = "not_judged" // the drill was inconclusive, which raises no alarm and proves nothing
+	ProofPassed       = "proved"     // the application came back from the backup
+	ProofFailed       = "failed"     // the application did not come back from the backup
+	ProofInconclusive = "not_judged" // the drill was inconclusive, which raises no alarm and proves nothing
 )
 
 // Proof is the result of an application's drill, which starts that application from a backup in an isolated Docker

@@ -24,7 +24,7 @@ type ProtectionSetting struct {
 
 // Setting returns the setting with the given name, or nil if there is none.
 func (p *Protection) Setting(name string) *ProtectionSetting {
-	return lists.Pointer(p.Settings, func(s *ProtectionSetting) bool { return s.Name == name })
+	return lists.FindPointer(p.Settings, func(s *ProtectionSetting) bool { return s.Name == name })
 }
 
 // AppliedProtection is the record of the backup settings that an apply stores on each manager, for comparison with

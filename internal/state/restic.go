@@ -19,8 +19,8 @@ type Restic struct {
 	System string `json:"system,omitempty"`
 }
 
-// ParseRestic parses the output of "restic version". It returns the zero value for any other text.
-func ParseRestic(line string) Restic {
+// ParseResticVersion parses the output of "restic version". It returns the zero value for any other text.
+func ParseResticVersion(line string) Restic {
 	fields := strings.Fields(line)
 	if len(fields) < 3 || fields[0] != "restic" {
 		return Restic{}
@@ -82,14 +82,14 @@ func (r Restic) LackOn(h *Host) ResticLack {
 	}
 	return ResticLack{
 		Node:   h.Name,
-		Remedy: InstallRestic(h.Name),
+		Remedy: InstallResticRemedy(h.Name),
 		Reason: fmt.Sprintf("%s has %s, and the restic on the machine where requeen runs is not built for %s",
 			h.Name, h.Restic.describeUnusable(), cmp.Or(h.System, "its system")),
 	}
 }
 
-// InstallRestic returns the advice to install restic on the named node.
-func InstallRestic(node string) string {
+// InstallResticRemedy returns the advice to install restic on the named node.
+func InstallResticRemedy(node string) string {
 	return fmt.Sprintf("Install restic %s or later on %s: apt install restic", MinResticVersion, node)
 }
 

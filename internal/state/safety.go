@@ -4,9 +4,9 @@ import "time"
 
 // These constants are the values of Safety.Result.
 const (
-	Safe          = "safe"      // the storage keeps backups that the credentials delete
-	Deletable     = "deletable" // the credentials can destroy backups permanently
-	SafetyUnknown = "unknown"   // the storage's protection could not be determined
+	SafetySafe      = "safe"      // the storage keeps backups that the credentials delete
+	SafetyDeletable = "deletable" // the credentials can destroy backups permanently
+	SafetyUnknown   = "unknown"   // the storage's protection could not be determined
 )
 
 // Safety records whether the backups in a repository would survive an attempt to delete them with one set of

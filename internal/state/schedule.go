@@ -73,7 +73,7 @@ func (s *HostSchedule) Unrehearsed() string {
 
 // Schedule is the host's schedule of a cluster's backup block, nil where it has none.
 func (h *Host) Schedule(cluster, backup string) *HostSchedule {
-	return lists.Pointer(h.Schedules, func(s *HostSchedule) bool { return s.Cluster == cluster && s.Backup == backup })
+	return lists.FindPointer(h.Schedules, func(s *HostSchedule) bool { return s.Cluster == cluster && s.Backup == backup })
 }
 
 // Sound reports whether the schedule is as it was put there, and its timer runs.

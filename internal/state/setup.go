@@ -81,9 +81,9 @@ func SplitDataRoot(reported string) (root, user, group string) {
 // firstEphemeralPort is the start of the ephemeral port range, from which the kernel and Docker choose ports.
 const firstEphemeralPort = 32768
 
-// FixedPort formats a host port as 80/tcp, or as 127.0.0.1:80/tcp if it is bound to one address. It returns "" for port
+// FormatFixedPort formats a host port as 80/tcp, or as 127.0.0.1:80/tcp if it is bound to one address. It returns "" for port
 // 0 and for a port in the ephemeral range, which may have been chosen at random.
-func FixedPort(address string, number uint16, protocol string) string {
+func FormatFixedPort(address string, number uint16, protocol string) string {
 	if number == 0 || number >= firstEphemeralPort {
 		return ""
 	}
@@ -93,7 +93,7 @@ func FixedPort(address string, number uint16, protocol string) string {
 	return strconv.Itoa(int(number)) + "/" + protocol
 }
 
-// SplitPort splits a result of FixedPort into the address, which is "" for all addresses, and the port, such as 80/tcp.
+// SplitPort splits a result of FormatFixedPort into the address, which is "" for all addresses, and the port, such as 80/tcp.
 func SplitPort(fixed string) (address, port string) {
 	at := strings.LastIndexByte(fixed, ':')
 	return strings.Trim(fixed[:max(at, 0)], "[]"), fixed[at+1:]

@@ -32,9 +32,9 @@ func SourceName(subject, suffix string) string {
 	return name.String()
 }
 
-// SourceSubject returns the volume name, path or image reference in a discovered source's name. It reverses SourceName,
+// SourceVolumeOrPath returns the volume name, path or image reference in a discovered source's name. It reverses SourceName,
 // and drops the @NODE suffix.
-func SourceSubject(name string) string {
+func SourceVolumeOrPath(name string) string {
 	escaped, _, _ := strings.Cut(name, "@")
 	subject, err := url.PathUnescape(escaped)
 	if err != nil {
@@ -43,10 +43,10 @@ func SourceSubject(name string) string {
 	return subject
 }
 
-// SplitRenamed splits the name or ID OLD=NEW of a source that is restored into another volume or directory. Plans,
+// SplitRenamedSource splits the name or ID OLD=NEW of a source that is restored into another volume or directory. Plans,
 // records and hosts use that form of the -only flag, so that none of them mistakes the source for OLD. into is "" for
 // any other source.
-func SplitRenamed(source string) (old, into string) {
+func SplitRenamedSource(source string) (old, into string) {
 	old, into, _ = strings.Cut(source, "=")
 	return old, into
 }
@@ -69,9 +69,9 @@ var (
 	unsafeFileNameChars = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
 )
 
-// FileName converts a source's name into a form that is safe in file names. A simple name, such as a block's label, is
+// SafeFileName converts a source's name into a form that is safe in file names. A simple name, such as a block's label, is
 // unchanged. Any other name is sanitised, shortened, and made unique with its digest.
-func FileName(name string) string {
+func SafeFileName(name string) string {
 	reserved := strings.HasSuffix(name, ".new") || strings.Contains("."+name, ".part.") // restores use such names on hosts
 	if safeFileNamePattern.MatchString(name) && !reserved {
 		return name
@@ -81,16 +81,16 @@ func FileName(name string) string {
 	return strings.TrimLeft(readable[:min(48, len(readable))]+"-"+hex.EncodeToString(sum[:6]), "-")
 }
 
-// SourceKey returns the form of a source's ID that hosts use in their records: the kind, a dot, and the FileName of the
+// SourceKeyOnHost returns the form of a source's ID that hosts use in their records: the kind, a dot, and the SafeFileName of the
 // source's name.
-func SourceKey(id string) string {
+func SourceKeyOnHost(id string) string {
 	kind, name, _ := strings.Cut(id, ".")
-	return kind + "." + FileName(name)
+	return kind + "." + SafeFileName(name)
 }
 
-// NamedBy reports whether one of the patterns matches the ID of a part of a backup, such as volume.pgdata@m1. A *
+// AnyPatternMatches reports whether one of the patterns matches the ID of a part of a backup, such as volume.pgdata@m1. A *
 // matches any text, and a pattern without @NODE matches the source on every node.
-func NamedBy(patterns []string, part string) bool {
+func AnyPatternMatches(patterns []string, part string) bool {
 	withoutNode, _, _ := strings.Cut(part, "@")
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
 		return matchesGlob(pattern, part) || matchesGlob(pattern, withoutNode)

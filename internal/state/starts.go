@@ -2,9 +2,9 @@ package state
 
 import "time"
 
-// Starts describes the recent start attempts of one replica of a service, or of a standalone container, so that a crash
+// StartHistory describes the recent start attempts of one replica of a service, or of a standalone container, so that a crash
 // loop can be detected. All durations are measured by the clock of the Docker daemon that reported them.
-type Starts struct {
+type StartHistory struct {
 	// Attempt identifies the current start attempt. It is empty if the program has failed and will not be restarted.
 	Attempt string
 	// IsRunning reports that the current attempt is running.

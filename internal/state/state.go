@@ -39,7 +39,7 @@ func (s *State) Host(name string) *Host {
 	if i, found := sort.Find(len(s.Hosts), func(i int) int { return strings.Compare(name, s.Hosts[i].Name) }); found {
 		return &s.Hosts[i]
 	}
-	return lists.Pointer(s.Hosts, func(h *Host) bool { return h.Name == name })
+	return lists.FindPointer(s.Hosts, func(h *Host) bool { return h.Name == name })
 }
 
 // OutOfSight are the managers that a running node of the swarm is in touch with, by its
@@ -86,12 +86,12 @@ type Parts struct {
 
 // PartsOf finds what was read of a backup; nil where that was not tried.
 func (s *State) PartsOf(repository, backup string) *Parts {
-	return lists.Pointer(s.Parts, func(p *Parts) bool { return p.Repository == repository && p.Backup == backup })
+	return lists.FindPointer(s.Parts, func(p *Parts) bool { return p.Repository == repository && p.Backup == backup })
 }
 
 // Repository finds a repository by its name.
 func (s *State) Repository(name string) *Repository {
-	return lists.Pointer(s.Repositories, func(r *Repository) bool { return r.Name == name })
+	return lists.FindPointer(s.Repositories, func(r *Repository) bool { return r.Name == name })
 }
 
 // Problem is why something could not be looked at: an RQ code of internal/diag

@@ -105,8 +105,8 @@ type LocalContainer struct {
 	ProjectGaps []string `json:"project_gaps,omitempty"`
 }
 
-// ProjectLabel is the label in which Docker Compose stores the project name of a container or a volume.
-const ProjectLabel = "com.docker.compose.project"
+// ComposeProjectLabel is the label in which Docker Compose stores the project name of a container or a volume.
+const ComposeProjectLabel = "com.docker.compose.project"
 
 // Application returns the name of the application that the container belongs to: its stack, its service, its Compose
 // project, or else its own name. A container that a restore has renamed belongs to the same application as its

@@ -12,7 +12,7 @@ func TestSubnets(t *testing.T) {
 		{"", "fd00::/48"}:              "fd00::/48",
 		{"10.1.0.0/16", "fd01::/64"}:   "",
 	} {
-		if have := Overlapping(subnets[:], others); have != want {
+		if have := FirstOverlappingSubnet(subnets[:], others); have != want {
 			t.Errorf("of %q %q is taken, want %q", subnets, have, want)
 		}
 	}

@@ -20,7 +20,7 @@ func (d *BackupData) IsRuined() bool { return d.Grade() == GradeRuined }
 // SuspectWords returns why the copy is suspect, as the rest of a sentence about its source. For a backup that records
 // only ShrunkFrom, it describes the loss of bytes.
 func (d *BackupData) SuspectWords() string {
-	return cmp.Or(d.Suspect, ShrunkWords(d.ShrunkFrom, d.Bytes))
+	return cmp.Or(d.Suspect, DescribeShrinkage(d.ShrunkFrom, d.Bytes))
 }
 
 // IsDoubtful reports whether the copy exists, but did not have a good grade when it was made.
@@ -69,8 +69,8 @@ func (b *Backup) HoldsGoodDatabase(id, service string) bool {
 	return len(own) > 0 && !slices.ContainsFunc(own, Database.IsFlawed)
 }
 
-// ShrunkWords returns "has shrunk from X to Y" for two sizes in bytes.
-func ShrunkWords(was, now int64) string {
+// DescribeShrinkage returns "has shrunk from X to Y" for two sizes in bytes.
+func DescribeShrinkage(was, now int64) string {
 	return "has shrunk from " + words.Size(was) + " to " + words.Size(now)
 }
 

@@ -8,22 +8,24 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// These constants are the thresholds of HasCollapsed.
+// These constants are the thresholds of HasCountCollapsed.
 const (
 	minCountForCollapse = 5 // an earlier count below this is too small for a ratio to be meaningful
 	collapseFactor      = 5 // a count has collapsed if it fell by more than this factor
 )
 
-// CountDoubt is the prefix of each reason in Backup.Suspect that is based on the number of services or nodes. Signed
+// CountSuspicionPrefix is the prefix of each reason in Backup.Suspect that is based on the number of services or nodes. Signed
 // manifests mark such reasons in no other way, so this text must never change.
-const CountDoubt = "it holds "
+const CountSuspicionPrefix = "it holds "
 
 // legacyCountSuspicionPattern matches the reason for which releases up to 682e5215 marked a backup as suspect, when
 // they also counted unused secrets and configs. It captures the ID of the backup that they compared with.
 var legacyCountSuspicionPattern = regexp.MustCompile(`^it holds \d+ services, secrets and configs, backup (\S+) held \d+$`)
 
-// HasCollapsed reports whether a count of at least 5 has fallen to less than a fifth.
-func HasCollapsed(was, is int) bool { return was >= minCountForCollapse && is*collapseFactor < was }
+// HasCountCollapsed reports whether a count of at least 5 has fallen to less than a fifth.
+func HasCountCollapsed(was, is int) bool {
+	return was >= minCountForCollapse && is*collapseFactor < was
+}
 
 // LooksEmptied reports whether the swarm has lost more than half of its services since an earlier count, and nearly all
 // of its services, secrets and configs together. Losing only secrets and configs never counts, because Docker removes
@@ -34,19 +36,19 @@ func (o Objects) LooksEmptied(earlier Objects) bool {
 	}
 	was := earlier.Services + earlier.Secrets + earlier.Configs
 	is := o.Services + o.Secrets + o.Configs
-	return is == 0 || HasCollapsed(was, is)
+	return is == 0 || HasCountCollapsed(was, is)
 }
 
 // MayBeSuspectForUnusedObjects reports whether an earlier release marked the backup as suspect by a count that included
-// unused secrets and configs. ClearUnusedObjectDoubts re-evaluates such a reason.
+// unused secrets and configs. ClearUnusedObjectSuspicions re-evaluates such a reason.
 func (b *Backup) MayBeSuspectForUnusedObjects() bool {
 	return slices.ContainsFunc(b.Suspect, legacyCountSuspicionPattern.MatchString)
 }
 
-// ClearUnusedObjectDoubts removes from Backup.Suspect the reasons that an earlier release recorded only because unused
+// ClearUnusedObjectSuspicions removes from Backup.Suspect the reasons that an earlier release recorded only because unused
 // secrets or configs were deleted. list must hold the backups of one repository, newest first. It is modified in place,
 // but no stored manifest is rewritten.
-func ClearUnusedObjectDoubts(list []Backup) {
+func ClearUnusedObjectSuspicions(list []Backup) {
 	for i := range slices.Backward(list) {
 		b := &list[i]
 		if !b.MayBeSuspectForUnusedObjects() {
@@ -63,9 +65,9 @@ func ClearUnusedObjectDoubts(list []Backup) {
 // the given ID. Retention may delete that backup as soon as b is no longer suspect. The comparison then uses the newest
 // earlier backup that is not suspect, so that b does not become suspect again.
 func swarmLooksEmptiedSince(b *Backup, id string, earlier []Backup) bool {
-	baseline := lists.Pointer(earlier, func(o *Backup) bool { return o.ID == id && o.SwarmID == b.SwarmID })
+	baseline := lists.FindPointer(earlier, func(o *Backup) bool { return o.ID == id && o.SwarmID == b.SwarmID })
 	if baseline == nil {
-		baseline = lists.Pointer(earlier, func(o *Backup) bool {
+		baseline = lists.FindPointer(earlier, func(o *Backup) bool {
 			isTrusted := o.Problem == nil && len(o.Suspect) == 0
 			return o.SwarmID == b.SwarmID && isTrusted && o.Kind != KindImported
 		})
@@ -76,15 +78,15 @@ func swarmLooksEmptiedSince(b *Backup, id string, earlier []Backup) bool {
 	return b.Raft.Objects.LooksEmptied(baseline.Raft.Objects)
 }
 
-// DoubtSpares reports whether the backup's copy of a source is unaffected by all reasons for which the backup is
+// IsSourceUnaffectedBySuspicion reports whether the backup's copy of a source is unaffected by all reasons for which the backup is
 // suspect. Object counts say nothing about data, and a drill names the sources that failed. Any other reason suggests a
 // different swarm, or one that went back in time, whose volumes may have diverged.
-func (b *Backup) DoubtSpares(source string) bool {
+func (b *Backup) IsSourceUnaffectedBySuspicion(source string) bool {
 	return !slices.ContainsFunc(b.Suspect, func(reason string) bool {
 		if strings.HasPrefix(reason, drillSuspicionPrefix) || strings.HasPrefix(reason, checkSuspicionPrefix) {
 			return !b.isUnaffectedByDrillFailure(source)
 		}
-		return !strings.HasPrefix(reason, CountDoubt)
+		return !strings.HasPrefix(reason, CountSuspicionPrefix)
 	})
 }
 

@@ -210,7 +210,7 @@ func (n *SwarmNode) Ails() bool { return !n.Ready() || n.Votes() && !n.Reachable
 
 // Leader is the node that leads, nil where none does.
 func Leader(nodes []SwarmNode) *SwarmNode {
-	return lists.Pointer(nodes, func(n *SwarmNode) bool { return n.Leader })
+	return lists.FindPointer(nodes, func(n *SwarmNode) bool { return n.Leader })
 }
 
 // CountManagers counts the nodes that vote, and those of them that the others reach.

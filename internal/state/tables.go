@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// CountLimit is the number of rows at which a backup stops counting a table exactly.
-	CountLimit = 10000
+	// RowCountLimit is the number of rows at which a backup stops counting a table exactly.
+	RowCountLimit = 10000
 	// maxTablesInManifest is the maximum number of tables that a manifest lists for one database. The largest tables
 	// are listed.
 	maxTablesInManifest = 100
@@ -61,7 +61,7 @@ func (t Table) IsExact() bool { return !t.Estimated && !t.Unknown }
 // LeastRows returns a lower bound on the table's number of rows, which does not rely on an estimate.
 func (t Table) LeastRows() int64 {
 	if t.Estimated {
-		return min(t.Rows, CountLimit)
+		return min(t.Rows, RowCountLimit)
 	}
 	return t.Rows
 }
@@ -187,7 +187,7 @@ func (t Table) RowsWords() string {
 	switch {
 	case t.Unknown:
 		return "not counted"
-	case t.Estimated && t.Rows <= CountLimit:
+	case t.Estimated && t.Rows <= RowCountLimit:
 		return number + " or more"
 	case t.Estimated:
 		return "about " + number
@@ -197,7 +197,7 @@ func (t Table) RowsWords() string {
 
 // Summary returns the database's totals as a phrase, such as "120 rows in 3 tables".
 func (c Contents) Summary() string {
-	if database.Named(c.Kind).IsInMemory() {
+	if database.KindByName(c.Kind).IsInMemory() {
 		return words.Count(int(c.Rows), "key that doesn't", "keys that don't") + " expire"
 	}
 	text := words.Count(int(c.Rows), "row", "rows") + " in " + words.Count(c.Count, "table", "tables")

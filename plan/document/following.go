@@ -40,7 +40,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		}
 	}
 	if r := p.Rollback; r != nil {
-		for _, id := range state.ApplicationParts(r.Applications) {
+		for _, id := range state.ApplicationIDs(r.Applications) {
 			add(state.RevertedPart{ID: id, From: r.Backup}, r.Backup)
 		}
 	}
@@ -52,7 +52,7 @@ func RevertedBy(p *Plan, c *cluster.Cluster, now time.Time) (parts []state.Rever
 		if mayKeepData := p.Recovery != nil && !d.Replace && !d.Gone; mayKeepData {
 			continue
 		}
-		if _, into := state.SplitRenamed(d.Name); into != "" { // No backup has this data under its new name.
+		if _, into := state.SplitRenamedSource(d.Name); into != "" { // No backup has this data under its new name.
 			for _, target := range lists.Filter(c.Sources.All, s.restoresInto) {
 				add(state.RevertedPart{ID: target.ID()}, "")
 			}
@@ -111,7 +111,7 @@ func (s Step) overwritesNestedSource(source *cluster.Source) bool {
 		return false
 	}
 	isOwnCopy := d.Inside == nil && d.Path == source.Path
-	return !isOwnCopy && state.Within(source.Path, d.Path) && !state.WithinAny(source.Path, d.Nested)
+	return !isOwnCopy && state.IsPathWithin(source.Path, d.Path) && !state.IsPathWithinAny(source.Path, d.Nested)
 }
 
 // restoresIntoDataHome reports whether the step restores into the copy that holds the current data of the source id
@@ -127,7 +127,7 @@ func (s Step) restoresIntoDataHome(c *cluster.Cluster, id string) bool {
 // restoresInto reports whether the step writes data into the volume or directory of source.
 func (s Step) restoresInto(source *cluster.Source) bool {
 	isVolume := source.Volume != "" && source.Volume == s.DataRestore.Volume
-	isDirectory := source.Path != "" && s.DataRestore.Path != "" && state.Within(s.DataRestore.Path, source.Path)
+	isDirectory := source.Path != "" && s.DataRestore.Path != "" && state.IsPathWithin(s.DataRestore.Path, source.Path)
 	return source.Node == s.Node && (isVolume || isDirectory)
 }
 
@@ -135,13 +135,13 @@ func (s Step) restoresInto(source *cluster.Source) bool {
 func (p *Plan) CompletelyRestored() (parts []string) {
 	isExclusion := func(flag string) bool { return strings.HasPrefix(flag, "-exclude") }
 	if r := p.Rollback; r != nil && !slices.ContainsFunc(r.Parts, isExclusion) {
-		parts = state.ApplicationParts(r.Applications)
+		parts = state.ApplicationIDs(r.Applications)
 	}
 	for _, s := range p.Steps {
 		if s.Kind != RestoreVolume {
 			continue
 		}
-		name, into := state.SplitRenamed(s.DataRestore.Name)
+		name, into := state.SplitRenamedSource(s.DataRestore.Name)
 		parts = append(parts, s.DataRestore.Kind+"."+cmp.Or(into, name))
 	}
 	return lists.Set(parts)

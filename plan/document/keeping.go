@@ -43,7 +43,7 @@ func (j Judged) Short() string {
 	if strings.HasPrefix(j.Reason, RetainedByStorage) {
 		return RetainedByStorage
 	}
-	return retention.Short(j.Reason)
+	return retention.ShortenReason(j.Reason)
 }
 
 // Copying is what a copy step copies.

@@ -49,7 +49,7 @@ func MemberServices(members []StoreMember) []string {
 // different node in b.
 func (m StoreMember) CopyIn(b *state.Backup) *state.BackupData {
 	name, _, _ := strings.Cut(m.Source, "@")
-	return lists.Pointer(b.Data, func(d *state.BackupData) bool {
-		return !d.Missing && d.Node == m.Node && state.NamedBy([]string{name}, d.ID())
+	return lists.FindPointer(b.Data, func(d *state.BackupData) bool {
+		return !d.Missing && d.Node == m.Node && state.AnyPatternMatches([]string{name}, d.ID())
 	})
 }

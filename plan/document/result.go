@@ -15,11 +15,11 @@ import (
 func (p *Plan) ExpectedResult() outcome.Result {
 	lacksRecord := func(u cluster.Unmet) bool { return u.Code == diag.RecordUnusable && !u.IsFollowUp }
 	return outcome.Decide(outcome.Facts{
-		Unmet:        p.Unmet,
-		IsUnverified: slices.ContainsFunc(p.Unmet, lacksRecord),
-		Omitted:      p.omittedSources(),
-		Unrestored:   p.unrestoredParts(),
-		Workloads:    p.expectedWorkloads(),
+		Unmet:           p.Unmet,
+		IsUnverified:    slices.ContainsFunc(p.Unmet, lacksRecord),
+		OmittedSources:  p.omittedSources(),
+		UnrestoredParts: p.unrestoredParts(),
+		Workloads:       p.expectedWorkloads(),
 	})
 }
 
@@ -32,13 +32,13 @@ func (p *Plan) omittedSources() (omitted []outcome.Source) {
 		for _, s := range lists.Filter(step.Data.Sources, func(s DataSource) bool { return s.LeftOut != "" }) {
 			omitted = append(omitted, outcome.Source{
 				ID:           s.ID(),
-				IsFound:      s.Found,
+				IsDiscovered: s.Found,
 				IsDisposable: s.Durability.IsDisposable(),
 			})
 		}
 	}
 	for _, id := range p.BackupGaps {
-		omitted = append(omitted, outcome.Source{ID: id, IsFound: true})
+		omitted = append(omitted, outcome.Source{ID: id, IsDiscovered: true})
 	}
 	return omitted
 }
@@ -133,5 +133,5 @@ func (p *Plan) recoveryRestartsService(service string) bool {
 
 // acceptsLossOfAll reports whether the plan accepts the loss of every source in data.
 func (p *Plan) acceptsLossOfAll(data []string) bool {
-	return !slices.ContainsFunc(data, func(id string) bool { return !state.NamedBy(p.GivenUp, id) })
+	return !slices.ContainsFunc(data, func(id string) bool { return !state.AnyPatternMatches(p.GivenUp, id) })
 }

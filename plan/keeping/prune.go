@@ -42,7 +42,7 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 	var items []retention.Item
 	var backups []*state.Backup // of each item
 	stored := map[string]time.Time{}
-	l, kept, misdated := lineageOf(m, list), map[string]string{}, state.Misdated(list, m.Now)
+	l, kept, misdated := lineageOf(m, list), map[string]string{}, state.FutureDatedBackupIDs(list, m.Now)
 	for _, c := range made {
 		items, stored[c.ID] = append(items, c.Item), c.Stored
 		backups = append(backups, &state.Backup{Data: c.Data})
@@ -56,14 +56,14 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 		if it.Fault == "" && slices.Contains(misdated, b.ID) {
 			it.Fault, it.Doubtful = "a clock that was ahead has dated it", true
 		}
-		mayBeInUse := b.Epoch != m.Epoch && m.Now.Sub(l[b.Epoch].Last) < branchKept && l.MayRun(b.Epoch)
+		mayBeInUse := b.Epoch != m.Epoch && m.Now.Sub(l[b.Epoch].LastBackupAt) < branchKept && l.MayStillRun(b.Epoch)
 		if mayBeInUse && !it.Doubtful && b.ID > kept[b.Epoch] { // IDs begin with their time
 			kept[b.Epoch] = b.ID
 		}
-		if l.MayBelongToAnother(b.Epoch, m.Epoch, m.Now.Add(-branchKept)) {
+		if l.MayBelongToAnotherSwarm(b.Epoch, m.Epoch, m.Now.Add(-branchKept)) {
 			it.InUse = ofAnother
 		}
-		if !l.Precedes(b, m.Epoch) {
+		if !l.IsBackupInHistory(b, m.Epoch) {
 			it.Doubtful = true // the data of another branch replace none of this one's
 			it.Holds = slices.DeleteFunc(it.Holds, func(h retention.Held) bool { return isSuperseded(m, l, list, b, h.Source) })
 		}
@@ -90,14 +90,14 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 // isSuperseded reports whether the copy of a source in another branch's backup is no reason to keep that backup.
 // A newer copy of its epoch from the same place supersedes it; once the branch has ended, so does the swarm's own.
 func isSuperseded(m cluster.Measure, l lineage.Lineage, list []state.Backup, b *state.Backup, source string) bool {
-	hasEnded := m.Now.Sub(l[b.Epoch].Last) >= branchKept && !l.MayDescend(m.Epoch, b.Epoch)
+	hasEnded := m.Now.Sub(l[b.Epoch].LastBackupAt) >= branchKept && !l.MayDescend(m.Epoch, b.Epoch)
 	for i := range list {
 		o := &list[i]
 		if isNewer := o.TakenAt.After(b.TakenAt) && m.Sound(o); !isNewer || !o.HoldsAsWell(source, b) {
 			continue
 		}
 		isNextCopy := o.Epoch == b.Epoch && o.Source(source).SamePlace(b.Source(source))
-		if isNextCopy || (hasEnded && l.Precedes(o, m.Epoch)) {
+		if isNextCopy || (hasEnded && l.IsBackupInHistory(o, m.Epoch)) {
 			return true
 		}
 	}
@@ -305,7 +305,7 @@ func holders(m cluster.Measure, p *document.Prune, r *state.Repository) map[stri
 				if !o.TakenAt.After(best.TakenAt) {
 					continue
 				}
-				isOnBranch := l.Precedes(o, m.Epoch) || (o.Epoch == b.Epoch && !removes(o))
+				isOnBranch := l.IsBackupInHistory(o, m.Epoch) || (o.Epoch == b.Epoch && !removes(o))
 				counts := m.Sound(o) && isOnBranch
 				if counts && o.HoldsAsWell(id, b) && o.Source(id).SamePlace(b.Source(id)) {
 					best = o

@@ -29,7 +29,7 @@ func decideQuickBackupRetention(
 			v.Reason = retention.Kept + "pinned"
 		case slices.Contains(m.Restoring, b.ID):
 			v.Reason = retention.Kept + "a saved plan or an interrupted run restores it"
-		case l.MayBelongToAnother(b.Epoch, m.Epoch, m.Now.Add(-branchKept)):
+		case l.MayBelongToAnotherSwarm(b.Epoch, m.Epoch, m.Now.Add(-branchKept)):
 			v.Reason = retention.Kept + ofAnother
 		case newest == nil || newest.TakenAt.Sub(b.TakenAt) < retention.QuickKept:
 			v.Reason = retention.Kept + "a quick backup stays for 14 days"
@@ -50,7 +50,7 @@ func sourcesWithoutNewerCopy(
 ) []string {
 	return slices.DeleteFunc(cluster.HeldBy(quick, forget), func(id string) bool {
 		return slices.ContainsFunc(list, func(o state.Backup) bool {
-			return o.TakenAt.After(quick.TakenAt) && o.HoldsAsWell(id, quick) && m.Sound(&o) && l.Precedes(&o, m.Epoch)
+			return o.TakenAt.After(quick.TakenAt) && o.HoldsAsWell(id, quick) && m.Sound(&o) && l.IsBackupInHistory(&o, m.Epoch)
 		})
 	})
 }

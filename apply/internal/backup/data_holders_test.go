@@ -20,7 +20,7 @@ func TestARunRemovesTheHolderOfARestoreThatIsOver(t *testing.T) {
 	if _, err := apply.Start(t.Context(), process.Ports(), runtest.Request(p, t.TempDir())); err != nil {
 		t.Fatal(err)
 	}
-	if left, err := process.ListHolders(t.Context(), "m2"); err != nil || slices.Contains(left, state.Holder{Restore: "over"}) {
+	if left, err := process.ListHolders(t.Context(), "m2"); err != nil || slices.Contains(left, state.HolderOwner{Restore: "over"}) {
 		t.Errorf("left are %v, with the error %v", left, err)
 	}
 }

@@ -290,7 +290,7 @@ func (t *dataTask) recordDataNodes() {
 func (t *dataTask) readsVolumeOnOtherNode(s *state.ServiceScale) bool {
 	return slices.ContainsFunc(t.Step.Data.Sources, func(d plan.DataSource) bool {
 		h := t.Seen.Host(d.Node)
-		isVolumeOfService := state.AnySourceMatches(s.OwnVolumes, d.Volume) && slices.Contains(d.Quiesce, s.Name)
+		isVolumeOfService := state.AnyMountSourceMatches(s.OwnVolumes, d.Volume) && slices.Contains(d.Quiesce, s.Name)
 		if !isVolumeOfService || h == nil {
 			return false
 		}

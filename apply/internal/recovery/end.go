@@ -132,7 +132,7 @@ func (r *Runner) ServicesWithoutData() error {
 				words.List(p.Waiting), words.Plural(len(p.Waiting), "has", "have"), p.Backup))
 		}
 		isOwed := func(source string) bool {
-			return !p.Ending && !p.Declined && strings.HasPrefix(source, state.ContainerPart+".")
+			return !p.Ending && !p.Declined && strings.HasPrefix(source, state.ContainerIDKind+".")
 		}
 		if containers := lists.AppendNew(lists.Filter(p.Sources, isOwed), p.Stopped...); len(containers) > 0 {
 			texts = append(texts, fmt.Sprintf("The restore from backup %s is not finished for %s.", p.Backup, words.List(containers)))

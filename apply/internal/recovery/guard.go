@@ -140,7 +140,7 @@ func (r *Runner) liveManagerRemedy(heard []ports.Hearing) string {
 		return "Plan again. With that manager back, the quorum may be back too."
 	}
 	return "If that manager belongs to this swarm, declare it and plan again. " +
-		"If it is to be replaced, switch it off. " + cluster.BesideOldManagers(undeclared)
+		"If it is to be replaced, switch it off. " + cluster.RunningOldManagersAdvice(undeclared)
 }
 
 // describeLiveManagers returns a message that names the old managers that answer and the nodes that hear them, or "" if

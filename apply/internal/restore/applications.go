@@ -116,7 +116,7 @@ func isTargetInside(inner, outer plan.Step) bool {
 		return false
 	}
 	isOnSameDisk := inner.Node == outer.Node || inner.DataRestore.Outer != ""
-	return isOnSameDisk && state.Within(cmp.Or(inner.DataRestore.Path, inner.DataRestore.Outer), dir)
+	return isOnSameDisk && state.IsPathWithin(cmp.Or(inner.DataRestore.Path, inner.DataRestore.Outer), dir)
 }
 
 // addMutual records a mutual dependency between part and each of the others.
@@ -147,7 +147,7 @@ func (w workload) usesSource(s plan.Step, aliases map[string][]string) bool {
 		return false
 	case w.application == "":
 		return true
-	case s.Kind == plan.LoadImage && state.LocalTag(w.spec.Image) == state.LocalTag(state.SourceSubject(r.Name)):
+	case s.Kind == plan.LoadImage && state.LoadedImageTag(w.spec.Image) == state.LoadedImageTag(state.SourceVolumeOrPath(r.Name)):
 		return true
 	}
 	return restoring.Standing{Aliases: aliases}.Needs(&w.spec, r)

@@ -60,7 +60,7 @@ func (r *Runner) AwaitServices(ctx context.Context, base *step.Task) (string, er
 	if len(list) == 0 {
 		return "", t.verifyReplicatedStores(ctx, list)
 	}
-	return health.Tally(list), t.verifyReplicatedStores(ctx, list)
+	return health.DescribeRunningCount(list), t.verifyReplicatedStores(ctx, list)
 }
 
 // awaitRunning polls until all awaited workloads run, further waiting can't help, or the step times out. It returns the
@@ -80,7 +80,7 @@ func (t *awaitTask) awaitRunning(ctx context.Context) (list []health.Finding, er
 			return true, nil
 		}
 		// A log shows only some progress.
-		if text := diag.Hide(health.Progress(list)); text != shown || text != health.Tally(list) {
+		if text := diag.Hide(health.ProgressLine(list)); text != shown || text != health.DescribeRunningCount(list) {
 			shown = text
 			t.Emit(ports.Event{Type: ports.StepProgress, Text: text})
 		}
@@ -120,14 +120,14 @@ func (t *awaitTask) addPendingChecks(ctx context.Context) {
 		}
 	}
 	for _, c := range t.Step.Await.Containers {
-		if d := t.ContainerCheck(t.Step, c); !state.NamedBy(t.Request.LeaveOut, d.ID()) &&
+		if d := t.ContainerCheck(t.Step, c); !state.AnyPatternMatches(t.Request.LeaveOut, d.ID()) &&
 			!t.runner.Failures().Has(d.ID()) {
 			debts = append(debts, d)
 		}
 	}
 	t.AddPendingChecks(ctx, debts...)
 	debts = slices.DeleteFunc(slices.Clone(debts), t.isAwaitedAfterJoin)
-	t.pendingChecks = health.Merge(&state.Owed{Debts: t.pendingChecks}, state.Owed{Debts: debts}).Debts
+	t.pendingChecks = health.MergePendingChecks(&state.Owed{Debts: t.pendingChecks}, state.Owed{Debts: debts}).Debts
 }
 
 // isAwaitedAfterJoin reports whether the plan waits for a service again after a node has joined the running swarm. The
@@ -146,7 +146,7 @@ func (t *awaitTask) isAwaitedAfterJoin(d state.Debt) bool {
 // recordFault records a pending check whose faults describe how a service or container differs from its backup.
 func (t *awaitTask) recordFault(ctx context.Context, d state.Debt) {
 	d = d.WithFaults(lists.Map(d.AllFaults(), withoutSecrets)...)
-	d.Action, d.MayBeUnhealthy = state.DebtRestored, true
+	d.Action, d.MayBeUnhealthy = state.ActionRestored, true
 	t.AddPendingChecks(ctx, d)
 }
 
@@ -159,7 +159,7 @@ func (t *awaitTask) restoredParts() (parts []string) {
 		if s.Kind == plan.RestoreContainers {
 			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
 			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string {
-				return state.ContainerPart + "." + c.Name
+				return state.ContainerIDKind + "." + c.Name
 			})...)
 		}
 	}
@@ -280,7 +280,7 @@ func (t *awaitTask) reportBlockedRestores(ctx context.Context) (texts []string) 
 			for _, a := range t.Seen.Swarm.Applications {
 				if a.MountsVolume(s.DataRestore.Volume) || s.DataRestore.Path != "" && a.UsesPath(s.DataRestore.Path) {
 					t.recordFault(ctx,
-						state.Debt{Name: a.Name}.WithFaults(state.NotRestored(texts[len(texts)-1], SourceID(s))))
+						state.Debt{Name: a.Name}.WithFaults(state.NewNotRestoredFault(texts[len(texts)-1], SourceID(s))))
 				}
 			}
 		}
@@ -444,7 +444,7 @@ func (t *awaitTask) restartStuckServices(ctx context.Context, list []health.Find
 	for _, f := range lists.Filter(list, func(f health.Finding) bool {
 		return f.Node == "" && t.runner.Applications != nil
 	}) {
-		if t.Plan.MayForce(f.Name) && t.watch.NeedsForce(t.Seen, f) {
+		if t.Plan.MayForce(f.Name) && t.watch.NeedsForcedUpdate(t.Seen, f) {
 			t.Result.Forced = append(t.Result.Forced, f.Name)
 			t.Note(t.Step, "Swarm has stopped restarting %s, so requeen replaces its tasks", f.Name)
 		} else if !t.watch.NeedsRestart(f.Name, t.Clock.Now()) {

@@ -31,7 +31,7 @@ func (t *task) containerRequest(list []plan.ContainerWork) ports.ContainerRestor
 // container does not block the others.
 func restoreContainers(ctx context.Context, t *task) error {
 	list := lists.Filter(t.Step.Containers, func(c plan.ContainerWork) bool {
-		return !state.NamedBy(t.Request.LeaveOut, c.Source)
+		return !state.AnyPatternMatches(t.Request.LeaveOut, c.Source)
 	})
 	hold := ports.Hold{Restore: t.Step.DataRestore.ID, Containers: ContainerNames(list)}
 	t.services.ProtectFromPrune(ctx, hold, t.Step.Node) // existing containers with these names are about to be stopped
@@ -98,7 +98,7 @@ func adaptServices(ctx context.Context, t *task) error {
 			}
 		}
 		if slices.Contains(t.Step.Adapt.Images, a.Image) {
-			change.FormerImage, change.Image = a.Image, state.LocalTag(a.Image)
+			change.FormerImage, change.Image = a.Image, state.LoadedImageTag(a.Image)
 		}
 		if image := t.Plan.ImageOf(a.Name); image.Pin != "" && a.Image == image.Reference {
 			change.FormerImage, change.Image = a.Image, image.Pin
@@ -143,7 +143,7 @@ func createEmptyMounts(ctx context.Context, t *task) error {
 	d := t.restoreRequest()
 	if source := t.Step.SharedVolume; source != "" {
 		d.Kind, d.Name, _ = strings.Cut(source, ".")
-		d.Volume = state.SourceSubject(d.Name)
+		d.Volume = state.SourceVolumeOrPath(d.Name)
 		return t.WrapActionError(ctx, "Creating "+source+" on "+t.Step.Node, t.Optional.MakeVolume(ctx, d))
 	}
 	for _, e := range t.Step.Excluded {

@@ -298,7 +298,7 @@ func (r *Runner) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
 // keepsUnpacked reports whether a source, named as its host does, is in its place or waits for a later run.
 func (t *task) keepsUnpacked(source string) bool {
 	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
-		if s.Kind != plan.RestoreVolume || state.SourceKey(SourceID(s)) != source {
+		if s.Kind != plan.RestoreVolume || state.SourceKeyOnHost(SourceID(s)) != source {
 			return false
 		}
 		outcome, isDone := t.Journal.Outcomes[s.ID]

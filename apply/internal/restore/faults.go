@@ -38,7 +38,7 @@ func (t *awaitTask) plannedFaults() []state.Fault {
 		if slices.ContainsFunc(t.Plan.Applications, isItsForecast) {
 			return state.Fault{Kind: state.FaultLostNode, Text: text}
 		}
-		return state.MigrateFault(text, true)
+		return state.ParseLegacyFault(text, true)
 	})
 }
 

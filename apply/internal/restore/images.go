@@ -152,7 +152,7 @@ func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.Im
 		loaded, err := load(loads[0])
 		return []ports.ImageLoaded{loaded}, err
 	}
-	loaded, errs := parallel.Try(loads, t.runner.maxConcurrentNodes(), load)
+	loaded, errs := parallel.MapWithErrors(loads, t.runner.maxConcurrentNodes(), load)
 	return loaded, errors.Join(errs...)
 }
 
@@ -174,7 +174,7 @@ func (r *Runner) PrepareContainers(ctx context.Context) error {
 			continue
 		}
 		list := lists.Filter(r.Failures().RemoveFromStep(s).Containers, func(c plan.ContainerWork) bool {
-			return c.Start && !state.NamedBy(r.Request.LeaveOut, c.Source)
+			return c.Start && !state.AnyPatternMatches(r.Request.LeaveOut, c.Source)
 		})
 		if len(list) == 0 {
 			continue

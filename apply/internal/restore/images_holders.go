@@ -19,7 +19,7 @@ type imageReference func(ports.ImageLoad, ports.ImageLoaded) string
 // finalTag returns the tag that a load gives its image. It does so even if the image was already present, because an
 // interrupted run may have loaded it.
 func finalTag(l ports.ImageLoad, _ ports.ImageLoaded) string {
-	return cmp.Or(l.Tag, state.LocalTag(state.SourceSubject(l.Name)))
+	return cmp.Or(l.Tag, state.LoadedImageTag(state.SourceVolumeOrPath(l.Name)))
 }
 
 // stagedImageID returns the ID of a staged image, which has no tag yet.

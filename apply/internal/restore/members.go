@@ -116,7 +116,7 @@ func (t *awaitTask) verifyReplicatedStore(ctx context.Context, s document.StoreR
 // returns the result for each. A secondary that was not restored, or whose backup is newer than another member's, may
 // have the newest data and is left unchanged.
 func (t *awaitTask) reseedSecondaries(ctx context.Context, s document.StoreReturn) (map[memberKey]error, error) {
-	if t.Optional.StandbyKeeper == nil || !database.IsRefilled(s.Kind) {
+	if t.Optional.StandbyKeeper == nil || !database.RestoreRebuildsSecondaries(s.Kind) {
 		return nil, nil
 	}
 	stepOf := func(m document.StoreMember) plan.Step {
@@ -181,7 +181,7 @@ func (t *awaitTask) queryMembers(
 			})
 		}
 	}
-	parallel.Indexes(len(list), parallel.All, func(i int) {
+	parallel.EachIndex(len(list), parallel.Unlimited, func(i int) {
 		list[i].current, list[i].err = t.Optional.AskMember(ctx, list[i].node, list[i].Membership)
 	})
 	hasOldPrimary := slices.ContainsFunc(list, func(m memberStatus) bool {
@@ -189,7 +189,7 @@ func (t *awaitTask) queryMembers(
 	})
 	for i, m := range list {
 		isLivingSecondary := !m.isRestored && m.current.Role == database.Secondary
-		if hasOldPrimary && isLivingSecondary && database.FollowsBlindly(s.Kind) {
+		if hasOldPrimary && isLivingSecondary && database.SecondariesMayDivergeSilently(s.Kind) {
 			list[i].current.Fault, list[i].current.IsFinal = "it may have rows that its restored primary lacks", true
 		}
 	}
@@ -280,15 +280,15 @@ func (t *awaitTask) storeFaults(s document.StoreReturn, members []memberStatus) 
 // memberRemedy returns the instructions for bringing a member back into its replicated store.
 func (t *awaitTask) memberRemedy(s document.StoreReturn, m memberStatus) string {
 	switch {
-	case database.JoinsEmpty(s.Kind):
+	case database.ReplacementMemberStartsEmpty(s.Kind):
 		return "Stop it, and rename its data directory to keep the files. " +
 			"Then remove it from the store, and add it again empty, as the store's manual says"
-	case database.FollowsBlindly(s.Kind) && m.current.Role == database.Peer:
+	case database.SecondariesMayDivergeSilently(s.Kind) && m.current.Role == database.Peer:
 		return "Make it join its cluster again. " +
 			"If no member serves, bootstrap the one with the newest data first, as the store's manual says"
-	case database.FollowsBlindly(s.Kind):
+	case database.SecondariesMayDivergeSilently(s.Kind):
 		return "Fill the replicas from the primary, and set their replication up again, as the store's manual says"
-	case database.IsRefilled(s.Kind) && m.current.Fault != "" && len(m.sources) > 0:
+	case database.RestoreRebuildsSecondaries(s.Kind) && m.current.Fault != "" && len(m.sources) > 0:
 		arguments := t.findBackup(s.Backup).RestoreArguments(strings.Join(m.sources, ","))
 		return "To set its data aside, and fill it from the primary: requeen " +
 			strings.Join(lists.Map(arguments, words.Argument), " ")

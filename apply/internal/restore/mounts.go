@@ -26,7 +26,7 @@ func (t *awaitTask) checkRestoredMounts(ctx context.Context) (texts []string) {
 	nodes := lists.Filter(t.NodesWithRunningEngine(), func(node string) bool {
 		return slices.ContainsFunc(restored, func(s plan.Step) bool { return s.Node == node })
 	})
-	found := parallel.Map(nodes, parallel.All, func(node string) []state.Debt {
+	found := parallel.Map(nodes, parallel.Unlimited, func(node string) []state.Debt {
 		stepsOf := func(m state.LiveMount) []plan.Step {
 			return lists.Filter(restored, func(s plan.Step) bool {
 				return s.Node == node && m.PlaceIn(s.DataRestore.Volume, s.DataRestore.Path) != ""
@@ -127,7 +127,7 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []mou
 			fmt.Sprintf("%s on %s has other files at %s than the restored %s. A restart brings the restored ones. %s",
 				subject, node, m.Target, m.Path, restart)
 	// other directories are often owned by the host's root
-	case m.Seen.Owner == state.ForeignOwner && m.IsPlainVolume && !hasItsOwner:
+	case m.Seen.Owner == state.UnmappedOwner && m.IsPlainVolume && !hasItsOwner:
 		return state.FaultOwner, fmt.Sprintf("%s on %s can't use the volume %s, "+
 			"whose owner is no user of its container. "+
 			"Set userns-remap in /etc/docker/daemon.json as it was on the old host, and restore again.",
@@ -141,7 +141,7 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []mou
 		return state.FaultNoFiles, fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. "+
 			"To restore them again:\n$ requeen apply -restore=%s -only=%s",
 			subject, node, m.Target, before[0].backup, words.Argument(before[0].source))
-	case !hasItsOwner && before[0].Owner != state.ForeignOwner:
+	case !hasItsOwner && before[0].Owner != state.UnmappedOwner:
 		return state.FaultOwner, fmt.Sprintf("%s on %s sees another owner of %s than user %d, "+
 			"who had it at the backup. On %[2]s:\n$ chown -hR --from=%[5]d %[6]d %[7]s",
 			subject, node, m.Target, before[0].Owner, m.HostOwner, before[0].Owner+m.UserOffset, words.Argument(m.Path))
@@ -153,7 +153,7 @@ func mountFault(swarm *state.Swarm, m state.LiveMount, node string, before []mou
 // with only the ID set.
 func (t *awaitTask) findBackup(id string) *state.Backup {
 	for _, r := range t.Seen.Repositories {
-		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id }); b != nil {
+		if b := lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == id }); b != nil {
 			return b
 		}
 	}
@@ -202,6 +202,6 @@ func (t *awaitTask) isWrongImage(image plan.ServiceImage, id, node string, stora
 	if loaded := t.runner.loadedImages; slices.ContainsFunc(loaded, isLoadOfImage) {
 		return !slices.Contains(loaded, loadedImage{node, image.Reference, id})
 	}
-	isOtherStore := image.Store != "" && (image.Store == state.StoreContainerd) != t.Host(node).Engine.ContainerdImages
+	isOtherStore := image.Store != "" && (image.Store == state.ImageStoreContainerd) != t.Host(node).Engine.ContainerdImages
 	return !isOtherStore
 }

@@ -36,9 +36,9 @@ func TestARestoreFailsIfAContainerDoesNotSeeItsData(t *testing.T) {
 	}{
 		"it has the restored volume":      {state.LiveMount{IsPlainVolume: true, Seen: sees(33, true)}, sees(33, true), ""},
 		"it has the copy that is aside":   {state.LiveMount{IsOutdated: true, Seen: sees(0, true)}, nil, "docker restart busy"},
-		"the owner is none of its users":  {state.LiveMount{IsPlainVolume: true, Seen: sees(state.ForeignOwner, true)}, nil, "userns-remap"},
-		"the owner never was one of them": {state.LiveMount{IsPlainVolume: true, Seen: sees(state.ForeignOwner, true)}, sees(state.ForeignOwner, true), ""},
-		"the host's root owns its folder": {state.LiveMount{Seen: sees(state.ForeignOwner, true)}, nil, ""},
+		"the owner is none of its users":  {state.LiveMount{IsPlainVolume: true, Seen: sees(state.UnmappedOwner, true)}, nil, "userns-remap"},
+		"the owner never was one of them": {state.LiveMount{IsPlainVolume: true, Seen: sees(state.UnmappedOwner, true)}, sees(state.UnmappedOwner, true), ""},
+		"the host's root owns its folder": {state.LiveMount{Seen: sees(state.UnmappedOwner, true)}, nil, ""},
 		"it has another, outdated volume": {state.LiveMount{Volume: "other", IsOutdated: true, Seen: sees(0, true)}, nil, ""},
 		"its files are not there":         {state.LiveMount{Seen: sees(33, false)}, sees(33, true), "has no files"},
 		"its mount hangs":                 {state.LiveMount{IsUnreadable: true}, nil, "can't be read"},

@@ -182,7 +182,7 @@ func (r *Runner) stagedParts(s plan.Step) []string {
 	parts := PartIDs(s)
 	for _, image := range r.Plan.Images {
 		if s.Kind == plan.LoadImage &&
-			state.LocalTag(image.Reference) == state.LocalTag(state.SourceSubject(s.DataRestore.Name)) {
+			state.LoadedImageTag(image.Reference) == state.LoadedImageTag(state.SourceVolumeOrPath(s.DataRestore.Name)) {
 			parts = append(parts, ServicePrefix+image.Service)
 		}
 	}
@@ -194,7 +194,7 @@ func (r *Runner) stagedParts(s plan.Step) []string {
 func (t *task) stageImageOrNetwork(ctx context.Context) error {
 	switch s := t.Step; {
 	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.runner.isSkippedAfterFailure(s):
-	case s.Kind == plan.LoadImage && !state.NamedBy(t.Request.LeaveOut, SourceID(s)):
+	case s.Kind == plan.LoadImage && !state.AnyPatternMatches(t.Request.LeaveOut, SourceID(s)):
 		t.Emit(ports.Event{
 			Type:    ports.Note,
 			Text:    t.Routine.Mark("Loading " + SourceID(s) + " before anything is stopped"),

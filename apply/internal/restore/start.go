@@ -121,7 +121,7 @@ func (t *task) startStoppedContainers(ctx context.Context) error {
 				slices.Contains(append(ContainerNames(s.Containers), ContainersStartedWith(t.Plan, s)...), name)
 		}
 		starts := !t.runner.isStoppedPermanently(name, node) &&
-			(!slices.ContainsFunc(t.Plan.Steps, hasRestored) || state.NamedBy(t.Request.LeaveOut, id))
+			(!slices.ContainsFunc(t.Plan.Steps, hasRestored) || state.AnyPatternMatches(t.Request.LeaveOut, id))
 		if t.runner.Failures().Has(id) {
 			starts = !t.failuresStayingStopped().Has(id) && !t.runner.Failures().Untouched().Has(id)
 		}
@@ -361,7 +361,7 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 		b := t.runner.restoredSourceFromBackup(s.DataRestore.Backup, source)
 		b.host, b.volume, b.services = h, s.DataRestore.Volume, t.runner.servicesStoppedFor(s.DataRestore)
 		list = append(list, b)
-		planned[state.SourceKey(source)] = true
+		planned[state.SourceKeyOnHost(source)] = true
 	}
 	for i := range t.Seen.Hosts {
 		h := &t.Seen.Hosts[i]
@@ -400,7 +400,7 @@ func (r *Runner) sourceInBackup(backup, source string) state.BackupData {
 			continue
 		}
 		for _, d := range repo.Backups[at].Data {
-			if state.SourceKey(d.ID()) == state.SourceKey(source) {
+			if state.SourceKeyOnHost(d.ID()) == state.SourceKeyOnHost(source) {
 				return d
 			}
 		}

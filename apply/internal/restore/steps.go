@@ -246,7 +246,7 @@ func restartedServices(st *state.State, id string) []string {
 	if st.Swarm == nil {
 		return nil
 	}
-	if r := lists.Pointer(st.Swarm.Restores, func(r *state.RestoreRecord) bool { return r.ID == id }); r != nil {
+	if r := lists.FindPointer(st.Swarm.Restores, func(r *state.RestoreRecord) bool { return r.ID == id }); r != nil {
 		return st.Swarm.RunAgain(*r)
 	}
 	return nil

@@ -222,7 +222,7 @@ func (r *Runner) isDumpPartlyLoaded(s plan.Step) bool {
 	for _, h := range r.Seen.Hosts {
 		for _, was := range h.DataRestores {
 			hasChanged := was.Phase == state.RestoreSwapping || was.Phase == state.RestoreDone
-			if hasChanged && was.ID > last.ID && strings.HasSuffix(was.ID, "."+state.SourceKey(SourceID(s))) {
+			if hasChanged && was.ID > last.ID && strings.HasSuffix(was.ID, "."+state.SourceKeyOnHost(SourceID(s))) {
 				last = was
 			}
 		}

@@ -71,7 +71,7 @@ type StaleError struct {
 
 // Diagnostic is the error with its remedy.
 func (e *StaleError) Diagnostic() diag.Diagnostic {
-	changes := lists.Map(e.Changes, func(c plan.Change) words.OfNode { return words.OfNode{Node: c.Node, Text: c.Text} })
+	changes := lists.Map(e.Changes, func(c plan.Change) words.NodeMessage { return words.NodeMessage{Node: c.Node, Text: c.Text} })
 	done := "Nothing was changed."
 	if e.Begun {
 		done = "No further step was started."
@@ -82,7 +82,7 @@ func (e *StaleError) Diagnostic() diag.Diagnostic {
 	return diag.Diagnostic{
 		Severity: diag.Error, Code: diag.PlanStale, Node: e.Node,
 		Summary: "The plan is out of date: something has changed since it was made",
-		Detail:  strings.Join(append(words.Once(changes), done), " "),
+		Detail:  strings.Join(append(words.MergeNodeMessages(changes), done), " "),
 		Remedy:  "Make a new plan and apply that: requeen plan",
 	}
 }

@@ -73,13 +73,13 @@ func (*fallbackPorts) KeepVolumes(context.Context, string, []string) ([]ports.An
 
 func (*fallbackPorts) StartHolders(context.Context, string, ports.Hold) error { return nil }
 
-func (s *fallbackPorts) ListHolders(ctx context.Context, node string) ([]state.Holder, error) {
+func (s *fallbackPorts) ListHolders(ctx context.Context, node string) ([]state.HolderOwner, error) {
 	services, err := s.released.ImageHolders.HeldImages(ctx, node)
-	return lists.Map(services, func(name string) state.Holder { return state.Holder{Service: name} }), err
+	return lists.Map(services, func(name string) state.HolderOwner { return state.HolderOwner{Service: name} }), err
 }
 
-func (s *fallbackPorts) ReleaseHolders(ctx context.Context, node string, owners []state.Holder) error {
-	services := slices.DeleteFunc(lists.Map(owners, func(h state.Holder) string { return h.Service }),
+func (s *fallbackPorts) ReleaseHolders(ctx context.Context, node string, owners []state.HolderOwner) error {
+	services := slices.DeleteFunc(lists.Map(owners, func(h state.HolderOwner) string { return h.Service }),
 		func(name string) bool { return name == "" })
 	if len(services) == 0 {
 		return nil

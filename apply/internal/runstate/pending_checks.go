@@ -35,7 +35,7 @@ func (r *Run) mergePendingChecks(debts []state.Debt) state.Owed {
 	for i := range debts {
 		debts[i].Run = r.Request.Digest
 	}
-	return health.Merge(r.PendingChecks, state.Owed{Debts: debts, GivenUp: r.Plan.GivenUp})
+	return health.MergePendingChecks(r.PendingChecks, state.Owed{Debts: debts, GivenUp: r.Plan.GivenUp})
 }
 
 // ClearFaults removes the faults that earlier runs have recorded for the given parts, which this run has restored.
@@ -155,7 +155,7 @@ func (r *Run) checksForForecast(f plan.Forecast, before []health.Finding) []stat
 	})
 	debt := state.Debt{
 		Name:     f.Name,
-		Action:   state.DebtRestarted,
+		Action:   state.ActionRestarted,
 		Replicas: now.Running,
 		Since:    r.Plan.PlannedAt.Add(-maxClockSkew),
 	}
@@ -169,7 +169,7 @@ func (r *Run) checksForForecast(f plan.Forecast, before []health.Finding) []stat
 	case f.Outcome == document.MayNotRun:
 		debt.MayWait = isDrained
 	case isDrained && (f.Outcome == document.Waits || f.Outcome == document.NoNode):
-		debt.Action, debt.MayWait = state.DebtStopped, true
+		debt.Action, debt.MayWait = state.ActionStopped, true
 	case f.Outcome == document.NoNode && f.Replicas != nil && f.Replicas.Least > 0:
 		debt.Replicas = min(debt.Replicas, f.Replicas.Least)
 	case f.Outcome == document.WithoutData && f.IsForced:
@@ -192,7 +192,7 @@ func (r *Run) ServiceChecks(s plan.Step, before []health.Finding) (debts []state
 			return nil // The services are unknown. The step adds their checks once a manager answers.
 		}
 		isToRun := func(a state.Application) bool {
-			return a.IsToRun() || health.Service(r.Seen, a.Name).State == health.Stopped
+			return a.IsToRun() || health.JudgeService(r.Seen, a.Name).State == health.Stopped
 		}
 		names = lists.Map(lists.Filter(r.Seen.Swarm.Applications, isToRun),
 			func(a state.Application) string { return a.Name })
@@ -222,7 +222,7 @@ func (r *Run) withRestartPolicy(s plan.Step, debt state.Debt) state.Debt {
 	neverFinishes := a != nil && a.RestartCondition == "" // the condition any restarts a task that exits with 0, too
 	debt.MustStay = isSlow || neverFinishes && r.Plan.MayForce(debt.Name)
 	if isSlow && debt.Since.IsZero() {
-		debt.Since = lineage.BegunAt(cmp.Or(s.Recovery, epoch))
+		debt.Since = lineage.EpochStart(cmp.Or(s.Recovery, epoch))
 	}
 	return debt
 }
@@ -236,9 +236,9 @@ func (r *Run) ContainerCheck(s plan.Step, c plan.ContainerAt) state.Debt {
 func (r *Run) checkAction(s plan.Step) string {
 	switch {
 	case s.RestoresData() || s.BringsObjects() || r.Plan.Recovery.MakesCluster():
-		return state.DebtRestored
+		return state.ActionRestored
 	case s.Shapes():
-		return state.DebtRestarted
+		return state.ActionRestarted
 	}
-	return state.DebtStarted
+	return state.ActionStarted
 }

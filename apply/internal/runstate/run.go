@@ -102,7 +102,7 @@ func FindSwarmNode(st *state.State, nodeID string) *state.SwarmNode {
 	if st.Swarm == nil || nodeID == "" {
 		return nil
 	}
-	return lists.Pointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == nodeID })
+	return lists.FindPointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == nodeID })
 }
 
 // IsUnreachable reports whether the latest observation failed to reach the named host.

@@ -90,8 +90,8 @@ func (r *Services) ProtectRestoredVolumes(ctx context.Context) error {
 		return s.Kind == plan.RestoreVolume && s.DataRestore.Volume != "" &&
 			slices.Contains(r.NodesWithRunningEngine(), s.Node)
 	})
-	groups := words.Alike(steps, func(s plan.Step) string { return s.Node + " " + s.DataRestore.ID })
-	parallel.Each(groups, parallel.All, func(group []plan.Step) {
+	groups := words.GroupBy(steps, func(s plan.Step) string { return s.Node + " " + s.DataRestore.ID })
+	parallel.Each(groups, parallel.Unlimited, func(group []plan.Step) {
 		volumes := lists.Map(group, func(s plan.Step) string { return s.DataRestore.Volume })
 		// The step of each volume tries again, and reports a failure.
 		_ = r.Optional.StartHolders(ctx, group[0].Node, ports.Hold{Restore: group[0].DataRestore.ID, Volumes: volumes})
@@ -136,7 +136,7 @@ func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 		}
 	}
 	nodes := r.NodesWithRunningEngine()
-	held := make([][]state.Holder, len(nodes))
+	held := make([][]state.HolderOwner, len(nodes))
 	failed := EachNode(nodes, func(i int, node string) (err error) {
 		held[i], err = r.Optional.ListHolders(ctx, node)
 		return err
@@ -148,7 +148,7 @@ func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 	owners := lists.AppendNew(nil, slices.Concat(held...)...)
 	unneeded, lacking := r.filterHoldersWithTasks(ctx, r.releasableHolders(ctx, owners), wait)
 	failed = append(failed, EachNode(nodes, func(i int, node string) error {
-		released := lists.Filter(held[i], func(h state.Holder) bool { return slices.Contains(unneeded, h) })
+		released := lists.Filter(held[i], func(h state.HolderOwner) bool { return slices.Contains(unneeded, h) })
 		if len(released) == 0 {
 			return nil
 		}
@@ -170,12 +170,12 @@ func (r *Services) ReleaseHolders(ctx context.Context, wait bool) {
 	}
 }
 
-func (r *Services) hasScaled(h state.Holder) bool {
+func (r *Services) hasScaled(h state.HolderOwner) bool {
 	return slices.Contains(r.protection.scaledServices, h.Service)
 }
 
 // isOwnRestore reports whether a holder belongs to a restore or recovery of this run.
-func (r *Services) isOwnRestore(h state.Holder) bool {
+func (r *Services) isOwnRestore(h state.HolderOwner) bool {
 	return h.Restore != "" && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		return s.Recovery == h.Restore || s.RestoresData() && s.DataRestore.ID == h.Restore
 	})
@@ -184,7 +184,7 @@ func (r *Services) isOwnRestore(h state.Holder) bool {
 // releasableHolders returns the holders whose workloads neither this run nor another one keeps stopped. The caller has
 // listed the holders before this method observes the swarm, so a run that started one has either ended or holds the
 // cluster lock.
-func (r *Services) releasableHolders(ctx context.Context, owners []state.Holder) []state.Holder {
+func (r *Services) releasableHolders(ctx context.Context, owners []state.HolderOwner) []state.HolderOwner {
 	scaled := lists.Filter(owners, r.hasScaled)
 	// A cut-over releases its holders when it ends. A copy ahead can't leave that to a cut-over, which may never follow.
 	isLeftToCutOver := r.Plan.Move != nil && r.Plan.Move.Stage != document.StageAhead
@@ -195,7 +195,7 @@ func (r *Services) releasableHolders(ctx context.Context, owners []state.Holder)
 	if err != nil {
 		return scaled
 	}
-	return lists.Filter(owners, func(h state.Holder) bool {
+	return lists.Filter(owners, func(h state.HolderOwner) bool {
 		swarm := seen.Swarm
 		switch {
 		case r.hasScaled(h):
@@ -218,9 +218,9 @@ func (r *Services) releasableHolders(ctx context.Context, owners []state.Holder)
 // names the services that this run has scaled and that still lack tasks.
 func (r *Services) filterHoldersWithTasks(
 	ctx context.Context,
-	owners []state.Holder,
+	owners []state.HolderOwner,
 	wait bool,
-) (rest []state.Holder, lacking []string) {
+) (rest []state.HolderOwner, lacking []string) {
 	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{}})
 	deadline := r.Clock.Now()
 	if wait {

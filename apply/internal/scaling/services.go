@@ -283,7 +283,7 @@ func (r *Services) AwaitBeforeCheck(ctx context.Context, next plan.Step) {
 
 // HomeNode returns the swarm node that home refers to, or nil if the swarm has no such node.
 func (r *Services) HomeNode(home state.Home) *state.SwarmNode {
-	return lists.Pointer(r.Seen.Swarm.Nodes, home.Is)
+	return lists.FindPointer(r.Seen.Swarm.Nodes, home.Is)
 }
 
 // RemoveNodeConstraints removes the temporary node constraint from the named services that are scaled back up. It calls
@@ -306,7 +306,7 @@ func (t *Task) RemoveNodeConstraints(ctx context.Context, names []string, compla
 		}
 		s := t.Seen.Swarm.Service(name)
 		if s.Unplaced > 0 && len(s.RunsOn) == 0 {
-			if err := complain(describeFinding(health.Service(t.Seen, name))); err != nil {
+			if err := complain(describeFinding(health.JudgeService(t.Seen, name))); err != nil {
 				return err
 			}
 			continue
@@ -384,11 +384,11 @@ func (t *Task) reportMisplacedServices(ctx context.Context, complain func(text s
 		isOfAllSlots := func(volume string) bool { return s.Replicas <= 1 || !strings.Contains(volume, ".Task.Slot") }
 		volumes := lists.Map(lists.Filter(s.OwnVolumes, isOfAllSlots), func(volume string) state.NodeVolume {
 			return state.NodeVolume{
-				Volume: state.FillTask(volume, state.PlannedTask{Slot: 1, NodeID: home.ID}, home.Hostname),
+				Volume: state.ExpandTaskTemplate(volume, state.PlannedTask{Slot: 1, NodeID: home.ID}, home.Hostname),
 				Node:   node,
 			}
 		})
-		debts = append(debts, state.Debt{Name: name, Action: state.DebtRestarted, Replicas: 1, Volumes: volumes})
+		debts = append(debts, state.Debt{Name: name, Action: state.ActionRestarted, Replicas: 1, Volumes: volumes})
 	}
 	t.AddPendingChecks(ctx, debts...)
 	for _, f := range health.Judge(t.Seen, health.Expected{Owed: state.Owed{Debts: debts}}) {

@@ -43,7 +43,7 @@ func (r *Services) AssignSlotsToVolumeNodes() {
 	}
 	for i := range r.Seen.Swarm.Applications {
 		a := &r.Seen.Swarm.Applications[i]
-		homes := health.SlotHomes(r.Seen, a, volumes)
+		homes := health.DataNodesBySlot(r.Seen, a, volumes)
 		isKnownOrder := !slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot) &&
 			slices.Equal(lists.Set(homes), lists.Set(r.SlotHomes[a.Name]))
 		if len(homes) > 1 && !isKnownOrder {

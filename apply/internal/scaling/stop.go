@@ -51,7 +51,7 @@ func (t *Task) Stop(ctx context.Context, all ports.Workloads, halt func(context.
 // EachNode calls f concurrently for all nodes, and returns the non-nil errors in the order of the nodes.
 func EachNode(nodes []string, f func(i int, node string) error) []error {
 	failed := make([]error, len(nodes))
-	parallel.Indexes(len(nodes), parallel.All, func(i int) { failed[i] = f(i, nodes[i]) })
+	parallel.EachIndex(len(nodes), parallel.Unlimited, func(i int) { failed[i] = f(i, nodes[i]) })
 	return slices.DeleteFunc(failed, func(err error) bool { return err == nil })
 }
 
@@ -62,7 +62,7 @@ func (t *Task) preserveAnonymousVolumes(ctx context.Context, services []string) 
 		return nil
 	}
 	nodes := t.NodesWithRunningEngine()
-	found, failed := parallel.Try(nodes, parallel.All, func(node string) ([]ports.AnonymousVolume, error) {
+	found, failed := parallel.MapWithErrors(nodes, parallel.Unlimited, func(node string) ([]ports.AnonymousVolume, error) {
 		return t.Optional.KeepVolumes(ctx, node, services)
 	})
 	var refusal error

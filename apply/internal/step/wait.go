@@ -303,8 +303,8 @@ func (t *Task) detectEngineCrash(ctx context.Context) *runerr.RunError {
 			continue
 		}
 		// An engine that reports an unknown error may yet find its swarm.
-		d := cluster.Diagnose(h)
-		if !d.Lasts() || !d.Crashed && d.Repair == cluster.FixByHand {
+		d := cluster.DiagnoseEngine(h)
+		if !d.IsPersistent() || !d.Crashed && d.Repair == cluster.FixByHand {
 			continue
 		}
 		remedy := "requeen plan shows how " + name + " comes back."
@@ -339,7 +339,7 @@ func (t *Task) needsNewPlanAfterCrash() bool {
 // fails on that file. A repeated step must not move the file's replacement.
 func (t *Task) DamagedFile(node string) string {
 	h := t.Seen.Host(node)
-	if file := t.Step.SetAside[node]; h != nil && file == cluster.Diagnose(h).File {
+	if file := t.Step.SetAside[node]; h != nil && file == cluster.DiagnoseEngine(h).File {
 		return file
 	}
 	return ""

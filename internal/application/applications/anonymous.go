@@ -45,7 +45,7 @@ func (f *finder) notRunningOwnerOfVolume(d state.BackupData) *state.Application 
 		return nil
 	}
 	for _, s := range f.sources {
-		if s.Owner == v.String() { // A task that is still starting already has its anonymous volume.
+		if s.AnonymousVolumeOwner == v.String() { // A task that is still starting already has its anonymous volume.
 			return nil
 		}
 	}
@@ -75,13 +75,13 @@ func (f *finder) perTaskAnonymousVolumes() (list []state.ServiceVolume) {
 	return list
 }
 
-// Uncovered returns the sorted IDs of the anonymous volumes that can't be backed up because their service has several
+// PerTaskVolumeIDs returns the sorted IDs of the anonymous volumes that can't be backed up because their service has several
 // tasks. It omits volumes that a backup block excludes.
-func (inv *Inventory) Uncovered() (ids []string) {
+func (inv *Inventory) PerTaskVolumeIDs() (ids []string) {
 	for _, v := range inv.perTaskVolumes {
 		id := state.DataVolume + "." + state.SourceName(v.String(), "")
 		isExcluded := func(b schema.Backup) bool {
-			return b.Applications != nil && state.NamedBy(b.Applications.Exclude, id)
+			return b.Applications != nil && state.AnyPatternMatches(b.Applications.Exclude, id)
 		}
 		if !slices.ContainsFunc(inv.config.Backups, isExcluded) {
 			ids = append(ids, id)
@@ -91,9 +91,9 @@ func (inv *Inventory) Uncovered() (ids []string) {
 	return ids
 }
 
-// UncoveredWords returns the warning and its remedy for anonymous volumes that can't be backed up because their service
+// PerTaskVolumesWarning returns the warning and its remedy for anonymous volumes that can't be backed up because their service
 // has several tasks.
-func UncoveredWords(ids []string) (text, remedy string) {
+func PerTaskVolumesWarning(ids []string) (text, remedy string) {
 	text = "No backup holds " + words.Few(ids, 8) +
 		": the service has several tasks, and each has an anonymous volume of its own."
 	remedy = "If the files matter, mount a named volume at that path. " + state.DisposableAdvice(ids...)

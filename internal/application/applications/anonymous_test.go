@@ -14,12 +14,12 @@ func TestAnAnonymousVolumeThatASpecNamesFollowsItsService(t *testing.T) {
 	web := state.Application{Name: "web", Mode: state.ModeReplicated, Replicas: 1, Mounts: []state.DataMount{{Type: state.MountVolume, Source: name}}}
 	found := Find(Input{Config: &schema.Config{}, Swarm: &state.Swarm{Applications: []state.Application{web}},
 		Nodes: []Node{
-			{Name: "old", Connected: true, Host: &state.Host{Storage: &state.Storage{}}},
-			{Name: "new", Connected: true, Host: &state.Host{Storage: &state.Storage{Volumes: []state.LocalVolume{{Name: name}}, Containers: []state.LocalContainer{task}}}},
+			{Name: "old", HasConnection: true, Host: &state.Host{Storage: &state.Storage{}}},
+			{Name: "new", HasConnection: true, Host: &state.Host{Storage: &state.Storage{Volumes: []state.LocalVolume{{Name: name}}, Containers: []state.LocalContainer{task}}}},
 		},
-		Listed: []state.BackupData{{Kind: state.DataVolume, Name: name, Node: "old", Found: true}},
+		BackedUpSources: []state.BackupData{{Kind: state.DataVolume, Name: name, Node: "old", Found: true}},
 	}).Sources
-	if len(found) != 1 || found[0].Node != "new" || found[0].Unreadable != "" {
+	if len(found) != 1 || found[0].Node != "new" || found[0].UnreadableReason != "" {
 		t.Errorf("want the volume on the new node alone, got %+v", found)
 	}
 }

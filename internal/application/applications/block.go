@@ -12,18 +12,18 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// TakenBy returns the discovered sources that a backup block includes through its applications block, or nil if it has
+// SourcesIncludedBy returns the discovered sources that a backup block includes through its applications block, or nil if it has
 // no applications block. A source inside an included directory is merged into that directory, unless it needs a copy of
 // its own.
-func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
+func (inv *Inventory) SourcesIncludedBy(block schema.Backup) (list []Source) {
 	if block.Applications == nil {
 		return nil
 	}
 	var excluded []Source
 	for _, s := range inv.Sources {
 		switch {
-		case s.Unconnected || s.DeclaredIn(block) != nil:
-		case inv.IsLeftOut(s, block.Applications):
+		case s.NodeLacksConnection || s.DeclaringBlock(block) != nil:
+		case inv.IsExcluded(s, block.Applications):
 			excluded = append(excluded, s)
 		default:
 			list = append(list, s)
@@ -45,16 +45,16 @@ func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
 	return list
 }
 
-// Holds reports whether the archive of the directory s contains the path of inner. An archive does not extend through
+// ArchiveContains reports whether the archive of the directory s contains the path of inner. An archive does not extend through
 // symbolic links or into other file systems.
-func (s Source) Holds(inner Source) bool {
+func (s Source) ArchiveContains(inner Source) bool {
 	if s.Kind != state.DataDirectory || inner.Kind != state.DataDirectory {
 		return false
 	}
-	if !state.Within(inner.Subject, s.Subject) {
+	if !state.IsPathWithin(inner.Subject, s.Subject) {
 		return false
 	}
-	isOnSameShare := s.Shared && s.networkShare == inner.networkShare
+	isOnSameShare := s.IsOnNetworkShare && s.networkShare == inner.networkShare
 	if s.Node != inner.Node && !isOnSameShare {
 		return false
 	}
@@ -66,9 +66,9 @@ func (s Source) Holds(inner Source) bool {
 	return hasNoLink || areRealPathsUnknown
 }
 
-// DeclaredIn returns the volume or directory block of a backup block that explicitly covers the source's data, or nil
+// DeclaringBlock returns the volume or directory block of a backup block that explicitly covers the source's data, or nil
 // if there is none.
-func (s Source) DeclaredIn(block schema.Backup) *schema.Data {
+func (s Source) DeclaringBlock(block schema.Backup) *schema.Data {
 	if at := slices.IndexFunc(block.Data, s.isDeclaredBy); at >= 0 {
 		return &block.Data[at]
 	}
@@ -81,7 +81,7 @@ func (s Source) isDeclaredBy(d schema.Data) bool {
 		return false
 	case d.Found || s.Kind == state.DataImage:
 		return false
-	case d.Node != s.Node && !s.Shared:
+	case d.Node != s.Node && !s.IsOnNetworkShare:
 		return false
 	case d.Kind == schema.DataVolume:
 		return s.Kind == state.DataVolume && d.Volume == s.Subject
@@ -89,26 +89,26 @@ func (s Source) isDeclaredBy(d schema.Data) bool {
 		return s.bindDevicePath == d.Path
 	case s.Subject == d.Path:
 		return true
-	case !state.Within(s.Subject, d.Path) || len(d.Exclude) > 0:
+	case !state.IsPathWithin(s.Subject, d.Path) || len(d.Exclude) > 0:
 		return false
 	}
 	// A directory's archive contains neither the file systems mounted inside it nor the targets of links that leave it.
-	isOnOtherDisk := s.mountPoint != d.Path && state.Within(s.mountPoint, d.Path)
-	linksOutside := s.realPath != "" && s.realPath != s.Subject && !state.Within(s.realPath, d.Path)
+	isOnOtherDisk := s.mountPoint != d.Path && state.IsPathWithin(s.mountPoint, d.Path)
+	linksOutside := s.realPath != "" && s.realPath != s.Subject && !state.IsPathWithin(s.realPath, d.Path)
 	return !isOnOtherDisk && !linksOutside
 }
 
-// IsLeftOut reports whether a source is deliberately not backed up: because of a label, because of the applications
+// IsExcluded reports whether a source is deliberately not backed up: because of a label, because of the applications
 // block a, or because it lies in a backup repository. A nil block has the default settings.
-func (inv *Inventory) IsLeftOut(s Source, a *schema.Applications) bool {
+func (inv *Inventory) IsExcluded(s Source, a *schema.Applications) bool {
 	if a == nil {
 		a = &schema.Applications{Images: schema.ImagesLocal}
 	}
-	isContainerIncluded := func(name string) bool { return TakesContainer(a, name, s.Node) }
+	isContainerIncluded := func(name string) bool { return IncludesContainer(a, name, s.Node) }
 	switch {
-	case s.Labelled:
+	case s.IsExcludedByLabel:
 		return true
-	case state.NamedBy(a.Exclude, s.ID()) || state.NamedBy(a.Exclude, s.idWithNode()):
+	case state.AnyPatternMatches(a.Exclude, s.ID()) || state.AnyPatternMatches(a.Exclude, s.idWithNode()):
 		return true
 	case s.isOnlyForRecreation && !slices.ContainsFunc(s.Containers, isContainerIncluded):
 		return true
@@ -120,13 +120,13 @@ func (inv *Inventory) IsLeftOut(s Source, a *schema.Applications) bool {
 	case s.hostPath() == "":
 		return false
 	}
-	containsSource := func(dir string) bool { return state.Within(s.hostPath(), dir) }
+	containsSource := func(dir string) bool { return state.IsPathWithin(s.hostPath(), dir) }
 	return slices.ContainsFunc(inv.excludedPaths(a, s.Node), containsSource)
 }
 
-// TakesContainer reports whether an applications block backs up the standalone container with this name on this node.
-func TakesContainer(a *schema.Applications, name, node string) bool {
-	return !a.NoContainers && !state.NamedBy(a.Exclude, state.ContainerID(name, node))
+// IncludesContainer reports whether an applications block backs up the standalone container with this name on this node.
+func IncludesContainer(a *schema.Applications, name, node string) bool {
+	return !a.NoContainers && !state.AnyPatternMatches(a.Exclude, state.ContainerID(name, node))
 }
 
 // idWithNode returns the source's ID in the form KIND.NAME@NODE, even if the source's name does not include its node.
@@ -154,7 +154,7 @@ func literalDirectoryPaths(patterns []string, node string) (paths []string) {
 		name, isPath := strings.CutPrefix(pattern, state.DataDirectory+".")
 		_, on, _ := strings.Cut(name, "@")
 		if isPath && !strings.ContainsAny(name, "*?[") && cmp.Or(on, node) == node {
-			paths = append(paths, path.Clean(state.SourceSubject(name)))
+			paths = append(paths, path.Clean(state.SourceVolumeOrPath(name)))
 		}
 	}
 	return paths
@@ -178,26 +178,26 @@ var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`
 func (inv *Inventory) excludePatternsFor(s Source, a *schema.Applications, excluded []Source) (patterns []string) {
 	paths := slices.Concat(inv.excludedPaths(a, s.Node), s.nestedSourcePaths)
 	for _, o := range excluded {
-		if o.Kind == state.DataDirectory && o.Node == s.Node && !o.Labelled {
+		if o.Kind == state.DataDirectory && o.Node == s.Node && !o.IsExcludedByLabel {
 			paths = append(paths, o.Subject)
 		}
 	}
 	for _, p := range paths {
-		if dir := s.hostPath(); dir != "" && p != dir && state.Within(p, dir) {
+		if dir := s.hostPath(); dir != "" && p != dir && state.IsPathWithin(p, dir) {
 			patterns = insertSorted(patterns, globEscaper.Replace(strings.TrimPrefix(p, dir)))
 		}
 	}
 	return patterns
 }
 
-// Listed returns the automatically discovered sources that the newest backup of each block lists, including those whose
+// NewestDiscoveredSources returns the automatically discovered sources that the newest backup of each block lists, including those whose
 // data the backup lacks.
-func Listed(cluster string, repositories []state.Repository) []state.BackupData {
-	return slices.DeleteFunc(NewestData(cluster, repositories), func(d state.BackupData) bool { return !d.Found })
+func NewestDiscoveredSources(cluster string, repositories []state.Repository) []state.BackupData {
+	return slices.DeleteFunc(NewestBackupSources(cluster, repositories), func(d state.BackupData) bool { return !d.Found })
 }
 
-// NewestData returns all sources that the newest backup of each backup block lists, ordered by block name.
-func NewestData(cluster string, repositories []state.Repository) (list []state.BackupData) {
+// NewestBackupSources returns all sources that the newest backup of each backup block lists, ordered by block name.
+func NewestBackupSources(cluster string, repositories []state.Repository) (list []state.BackupData) {
 	newest := NewestBackups(cluster, repositories)
 	for _, block := range slices.Sorted(maps.Keys(newest)) {
 		list = append(list, newest[block].Data...)

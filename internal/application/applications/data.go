@@ -15,17 +15,17 @@ import (
 func (f *finder) addVolumes(n *Node) {
 	storage := n.storage()
 	use := func(v *state.LocalVolume, u sourceUser) {
-		isData := v.Type != "tmpfs" && (v.Device == "" || IsData(v.Device, n.dataRoot()))
+		isData := v.Type != "tmpfs" && (v.Device == "" || IsDataPath(v.Device, n.dataRoot()))
 		if !isData {
 			return
 		}
 		s := f.ensureSource(sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name})
-		s.Shared = v.Shared
+		s.IsOnNetworkShare = v.Shared
 		s.Bytes = v.Bytes
-		s.Labelled = v.Excluded
+		s.IsExcludedByLabel = v.Excluded
 		s.bindDevicePath = v.Device
 		s.shrinkLabels.onVolume = v.MayShrink
-		s.Unreadable = n.dataRootExclusionReason(v.Device)
+		s.UnreadableReason = n.dataRootExclusionReason(v.Device)
 		if p := storage.Path(v.Device); p != nil {
 			s.setPathDetails(n, p)
 		}
@@ -36,7 +36,7 @@ func (f *finder) addVolumes(n *Node) {
 		case name == "":
 		case state.IsTemplate(name):
 			for i := range storage.Volumes {
-				if state.SourceMatches(name, storage.Volumes[i].Name) {
+				if state.MountSourceMatches(name, storage.Volumes[i].Name) {
 					use(&storage.Volumes[i], u)
 				}
 			}
@@ -47,7 +47,7 @@ func (f *finder) addVolumes(n *Node) {
 	owned := func(m state.DataMount, owner string, u sourceUser) {
 		mounted(m, u)
 		if s := f.sources[sourceKey{kind: state.DataVolume, node: n.Name, subject: m.Source}]; s != nil {
-			s.Owner = cmp.Or(s.Owner, owner+":"+m.AnonymousAt)
+			s.AnonymousVolumeOwner = cmp.Or(s.AnonymousVolumeOwner, owner+":"+m.AnonymousAt)
 		}
 	}
 	for i := range f.Swarm.Applications {
@@ -85,8 +85,8 @@ func (f *finder) addVolumes(n *Node) {
 // belongs to a standalone container that the node no longer has, as after `docker compose down`. It skips anonymous
 // volumes, because no later container would get them.
 func (f *finder) forEachRemovedContainerSource(n *Node, kind string, use func(subject string, u sourceUser)) {
-	for i := range f.Listed {
-		d := &f.Listed[i]
+	for i := range f.BackedUpSources {
+		d := &f.BackedUpSources[i]
 		if len(d.Containers) == 0 || d.Kind != kind || d.Anonymous != "" {
 			continue
 		}
@@ -95,7 +95,7 @@ func (f *finder) forEachRemovedContainerSource(n *Node, kind string, use func(su
 		}
 		for _, name := range d.Containers {
 			if !slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool { return c.Name == name }) {
-				use(state.SourceSubject(d.Name), sourceUser{container: name})
+				use(state.SourceVolumeOrPath(d.Name), sourceUser{container: name})
 			}
 		}
 	}
@@ -116,7 +116,7 @@ func (f *finder) isMountOfSingleTask(c *state.LocalContainer, m state.DataMount)
 	}
 	matches := func(perTask bool) bool {
 		return slices.ContainsFunc(a.Mounts, func(o state.DataMount) bool {
-			return isPerTaskMount(o) == perTask && state.SourceMatches(o.Source, m.Source)
+			return isPerTaskMount(o) == perTask && state.MountSourceMatches(o.Source, m.Source)
 		})
 	}
 	return (matches(true) || !c.Running) && !matches(false)
@@ -132,7 +132,7 @@ func (n *Node) dataRoot() string {
 // dataRootExclusionReason returns the reason why a directory that contains Docker's data root is not backed up, or ""
 // for any other directory. Restoring such a directory would move Docker's own files aside.
 func (n *Node) dataRootExclusionReason(dir string) string {
-	if dir == "" || !state.Within(n.dataRoot(), dir) {
+	if dir == "" || !state.IsPathWithin(n.dataRoot(), dir) {
 		return ""
 	}
 	return "it holds the engine's own directory " + n.dataRoot() +
@@ -143,7 +143,7 @@ func (n *Node) dataRootExclusionReason(dir string) string {
 // uses a volume if its source lies in the volume's directory.
 func (n *Node) mountedVolumeName(m state.DataMount) string {
 	if m.Type == state.MountVolume {
-		return state.FillNode(m.Source, n.ID, n.Hostname)
+		return state.ExpandNodeTemplate(m.Source, n.ID, n.Hostname)
 	}
 	below, isVolume := strings.CutPrefix(m.Source, n.dataRoot()+"/volumes/")
 	if !isVolume {
@@ -163,7 +163,7 @@ type bindMount struct {
 // any node contributes its paths on every node where it could run.
 func (f *finder) bindMounts(n *Node) (list []bindMount) {
 	add := func(source string, u sourceUser) {
-		if path.IsAbs(source) && !state.IsTemplate(source) && IsData(source, n.dataRoot()) {
+		if path.IsAbs(source) && !state.IsTemplate(source) && IsDataPath(source, n.dataRoot()) {
 			list = append(list, bindMount{source, u})
 		}
 	}
@@ -174,12 +174,12 @@ func (f *finder) bindMounts(n *Node) (list []bindMount) {
 				continue
 			}
 			for _, t := range f.tasksOn(a, n) {
-				add(state.FillTask(m.Source, t, n.Hostname), userForService(a))
+				add(state.ExpandTaskTemplate(m.Source, t, n.Hostname), userForService(a))
 			}
 		}
 	}
 	for _, h := range f.Homes {
-		if h.Kind == state.DataDirectory && h.Node == n.Name && !h.IsGone {
+		if h.Kind == state.DataDirectory && h.Node == n.Name && !h.IsHostLost {
 			add(h.Subject, userForService(f.services[h.Service]))
 		}
 	}
@@ -211,15 +211,15 @@ func (f *finder) tasksOn(a *state.Application, n *Node) []state.PlannedTask {
 		return slices.DeleteFunc(placed, func(t state.PlannedTask) bool { return t.NodeID != n.ID })
 	}
 	at := slices.IndexFunc(f.Swarm.Nodes, func(e state.SwarmNode) bool { return e.ID == n.ID })
-	if at < 0 || len(placement.Unfulfilled(&f.Swarm.Nodes[at], state.OwnConstraints(a.Constraints))) > 0 {
+	if at < 0 || len(placement.UnsatisfiedConstraints(&f.Swarm.Nodes[at], state.OwnConstraints(a.Constraints))) > 0 {
 		return nil
 	}
 	return []state.PlannedTask{{Slot: 1, NodeID: n.ID}}
 }
 
-// PathsToCheck returns the sorted paths that must be inspected on a host: those that services and containers mount,
+// HostPathsToInspect returns the sorted paths that must be inspected on a host: those that services and containers mount,
 // those that the newest backups list, and those recorded as the home of a service's data. swarm may be nil.
-func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) []string {
+func HostPathsToInspect(swarm *state.Swarm, h *state.Host, listed []state.BackupData) []string {
 	if swarm == nil {
 		swarm = &state.Swarm{}
 	}
@@ -229,7 +229,7 @@ func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) 
 	}
 	if h.Storage != nil {
 		for _, v := range h.Storage.Volumes {
-			if IsData(v.Device, h.Engine.DataRoot) {
+			if IsDataPath(v.Device, h.Engine.DataRoot) {
 				paths = insertSorted(paths, v.Device)
 			}
 		}
@@ -237,7 +237,7 @@ func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) 
 	for _, d := range listed {
 		paths = insertSorted(paths, d.RealPath())
 		if d.Kind == state.DataDirectory && d.Found {
-			paths = insertSorted(paths, state.SourceSubject(d.Name))
+			paths = insertSorted(paths, state.SourceVolumeOrPath(d.Name))
 		}
 		if d.Dump == nil {
 			continue
@@ -260,13 +260,13 @@ func (f *finder) addBindMountSources(n *Node) {
 	for _, b := range slices.Concat(f.bindMounts(n), f.formerBindMounts(n)) {
 		f.addBindMountSource(n, b)
 		for _, p := range nested {
-			if p.Path == b.path || !state.Within(p.Path, b.path) {
+			if p.Path == b.path || !state.IsPathWithin(p.Path, b.path) {
 				continue
 			}
 			if s := f.addBindMountSource(n, bindMount{p.Path, b.user}); s != nil && !p.Nested {
 				s.backedUpLayout = f.layoutOfUnmountedFileSystem(n, p)
 				s.mountPoint = p.Real // This keeps the enclosing directory's copy from counting as a backup of the path.
-				s.Unreadable = "its file system is not mounted on " + n.Name +
+				s.UnreadableReason = "its file system is not mounted on " + n.Name +
 					", so mount it, or remove or exclude the directory if it is empty"
 			}
 		}
@@ -280,16 +280,16 @@ func (f *finder) addBindMountSource(n *Node, b bindMount) *Source {
 	if p == nil {
 		p = &state.LocalPath{}
 	}
-	leadsToData := p.Real == "" || IsData(p.Real, n.dataRoot())
+	leadsToData := p.Real == "" || IsDataPath(p.Real, n.dataRoot())
 	if p.Kind == state.PathMissing || p.Kind == state.PathSpecial || !leadsToData {
 		return nil
 	}
 	s := f.ensureSource(sourceKey{kind: state.DataDirectory, node: n.Name, subject: b.path})
-	s.File = p.Kind == state.PathFile
+	s.IsFile = p.Kind == state.PathFile
 	s.setPathDetails(n, p)
-	s.Unreadable = cmp.Or(n.dataRootExclusionReason(b.path), n.dataRootExclusionReason(p.Real))
+	s.UnreadableReason = cmp.Or(n.dataRootExclusionReason(b.path), n.dataRootExclusionReason(p.Real))
 	if p.Kind == "" {
-		s.Unreadable = n.Name + " gives no answer for that path"
+		s.UnreadableReason = n.Name + " gives no answer for that path"
 	}
 	s.addUser(b.user)
 	return s
@@ -300,9 +300,9 @@ func (f *finder) addBindMountSource(n *Node, b bindMount) *Source {
 func (f *finder) addUnobservedNodeSources(n *Node) {
 	add := func(kind, subject string, shared bool, u sourceUser) {
 		s := f.ensureSource(sourceKey{kind: kind, node: n.Name, subject: subject})
-		s.Shared = shared
-		s.Unreadable = n.Name + " was not checked"
-		s.Unconnected = !n.Connected
+		s.IsOnNetworkShare = shared
+		s.UnreadableReason = n.Name + " was not checked"
+		s.NodeLacksConnection = !n.HasConnection
 		s.addUser(u)
 	}
 	for i := range f.Swarm.Applications {
@@ -311,13 +311,13 @@ func (f *finder) addUnobservedNodeSources(n *Node) {
 			if m.Type != state.MountVolume || isPerTaskMount(m) {
 				continue
 			}
-			if m.Device != "" && !IsData(m.Device, "") {
+			if m.Device != "" && !IsDataPath(m.Device, "") {
 				continue
 			}
 			for _, t := range f.tasksOn(a, n) {
 				u := userForService(a)
 				u.isRunning = t.Running
-				add(state.DataVolume, state.FillTask(m.Source, t, n.Hostname), m.Shared, u)
+				add(state.DataVolume, state.ExpandTaskTemplate(m.Source, t, n.Hostname), m.Shared, u)
 			}
 		}
 	}
@@ -335,11 +335,11 @@ func (f *finder) addMissingSourcesFromBackups() {
 	for key, s := range f.sources {
 		key = sourceKey{kind: key.kind, subject: key.subject}
 		anywhere[key] = true
-		if s.inUse || s.Shared || s.Kind == state.DataImage {
+		if s.inUse || s.IsOnNetworkShare || s.Kind == state.DataImage {
 			inUse[key] = true
 		}
 	}
-	for _, d := range slices.DeleteFunc(slices.Clone(f.Listed), IsHostsOwn) {
+	for _, d := range slices.DeleteFunc(slices.Clone(f.BackedUpSources), IsSystemDirectory) {
 		subject := d.Subject()
 		if d.Image != nil {
 			subject = d.Image.Reference
@@ -351,38 +351,38 @@ func (f *finder) addMissingSourcesFromBackups() {
 		idle := f.notRunningOwnerOfVolume(d)
 		isOnAnotherNode := inUse[onAnyNode] || (n == nil && anywhere[onAnyNode])
 		isThere := f.sources[key] != nil || isOnAnotherNode
-		isUnchecked := n != nil && n.Connected && n.storage() == nil
+		isUnchecked := n != nil && n.HasConnection && n.storage() == nil
 		isMissedByContainers := len(d.Containers) > 0 && !isThere
 		switch {
 		case isUnchecked && (d.Kind != state.DataImage || isMissedByContainers):
 			s := f.ensureSource(key)
-			s.Unreadable = d.Node + " was not checked"
-			s.File = d.File
-			s.Shared = d.Shared
+			s.UnreadableReason = d.Node + " was not checked"
+			s.IsFile = d.File
+			s.IsOnNetworkShare = d.Shared
 			s.hasNonExcludedUser = true
 			s.backedUpLayout = d.Layout
 			s.Containers = d.Containers
 			if d.Anonymous != "" {
-				s.Owner = state.SourceSubject(d.Name)
+				s.AnonymousVolumeOwner = state.SourceVolumeOrPath(d.Name)
 			}
 			if v, isOfService := d.ServiceVolume(); isOfService {
 				s.Services = insertSorted(s.Services, v.Service)
 			}
 		case idle != nil && !isThere:
 			s := f.ensureSource(key)
-			s.Unreadable = "its service has no running task"
-			s.Owner = state.SourceSubject(d.Name)
+			s.UnreadableReason = "its service has no running task"
+			s.AnonymousVolumeOwner = state.SourceVolumeOrPath(d.Name)
 			s.addUser(userForService(idle))
 		case isThere || len(users) == 0:
 		default:
 			s := f.ensureSource(key)
 			switch {
 			case isUnchecked:
-				s.Unreadable = d.Node + " was not checked"
+				s.UnreadableReason = d.Node + " was not checked"
 			case anywhere[onAnyNode]:
-				s.Unreadable = d.Node + " does not have it any more"
+				s.UnreadableReason = d.Node + " does not have it any more"
 			default:
-				s.Unreadable = "no node that was checked has it any more"
+				s.UnreadableReason = "no node that was checked has it any more"
 			}
 			for _, a := range users {
 				s.addUser(userForService(a))

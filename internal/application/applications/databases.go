@@ -45,7 +45,7 @@ func (s *Source) filesDirectory(storage *state.Storage) string {
 // addDatabasesFromBackups adds what the newest backups found out about each source's databases: the copy methods that
 // work, and the SQLite files. Finding SQLite files again would take a walk through the whole source.
 func (f *finder) addDatabasesFromBackups() {
-	for _, d := range f.Listed {
+	for _, d := range f.BackedUpSources {
 		s := f.sources[sourceKey{kind: d.Kind, node: d.Node, subject: d.Subject()}]
 		if s == nil {
 			continue

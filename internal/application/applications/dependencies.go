@@ -12,10 +12,10 @@ import (
 // passwords, so they must never be stored or printed.
 type Workload struct {
 	Application string
-	// Names maps each network to the workload's name and aliases on it. The key of a node-local network must include
+	// NamesByNetwork maps each network to the workload's name and aliases on it. The key of a node-local network must include
 	// the node.
-	Names     map[string][]string
-	Env, Args []string
+	NamesByNetwork map[string][]string
+	Env, Args      []string
 }
 
 // Dependencies maps each application to the other applications whose host names appear in its environment or arguments,
@@ -24,7 +24,7 @@ func Dependencies(all []Workload) map[string][]string {
 	type address struct{ network, host string }
 	owners := map[address][]string{}
 	for _, w := range all {
-		for network, names := range w.Names {
+		for network, names := range w.NamesByNetwork {
 			for _, name := range names {
 				for _, host := range []string{name, "tasks." + name, name + "." + network} {
 					at := address{network, strings.ToLower(host)}
@@ -38,7 +38,7 @@ func Dependencies(all []Workload) map[string][]string {
 		hostLists := append(lists.Map(w.Env, extractHostNames), extractHostNames(strings.Join(w.Args, " ")))
 		for _, host := range slices.Concat(hostLists...) {
 			var found []string
-			for network := range w.Names {
+			for network := range w.NamesByNetwork {
 				found = append(found, owners[address{network, strings.TrimSuffix(host, ".")}]...)
 			}
 			// Many stacks have a service "db", and each stack means its own.
@@ -50,9 +50,9 @@ func Dependencies(all []Workload) map[string][]string {
 	return uses
 }
 
-// Required returns, sorted, the other applications on which the named applications depend, directly or indirectly. uses
+// TransitiveDependencies returns, sorted, the other applications on which the named applications depend, directly or indirectly. uses
 // is a result of Dependencies.
-func Required(uses map[string][]string, names ...string) []string {
+func TransitiveDependencies(uses map[string][]string, names ...string) []string {
 	all := slices.Clone(names)
 	for i := 0; i < len(all); i++ {
 		all = lists.AppendNew(all, uses[all[i]]...)

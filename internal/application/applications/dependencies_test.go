@@ -6,7 +6,7 @@ import (
 )
 
 func TestDependenciesNeedAHost(t *testing.T) {
-	db := Workload{Application: "shop-db", Names: map[string][]string{"net": {"shop-db", "postgres"}}}
+	db := Workload{Application: "shop-db", NamesByNetwork: map[string][]string{"net": {"shop-db", "postgres"}}}
 	for want, texts := range map[bool][]string{
 		true: {"PGHOST=shop-db", "DB_HOST=Postgres", "X=shop-db:5432", "X=tasks.shop-db", "DB_HOST=shop-db.net", "ES_HOSTS=a,shop-db", `HOSTS=["shop-db"]`,
 			"URL=postgres://u:p@ss@shop-db/x", "X=jdbc:postgresql://shop-db/x", "X=redis://:pw@shop-db", "X=mongodb://a:1,shop-db/x", "X=u:p@tcp(shop-db)/x",
@@ -16,7 +16,7 @@ func TestDependenciesNeedAHost(t *testing.T) {
 	} {
 		for _, text := range texts {
 			for _, w := range []Workload{{Env: []string{text}}, {Args: []string{"sh", "-c", text}}} {
-				w.Application, w.Names = "shop", map[string][]string{"net": {"shop"}}
+				w.Application, w.NamesByNetwork = "shop", map[string][]string{"net": {"shop"}}
 				if got := Dependencies([]Workload{w, db})["shop"]; slices.Equal(got, []string{"shop-db"}) != want {
 					t.Errorf("with %q shop uses %v", text, got)
 				}
@@ -26,7 +26,7 @@ func TestDependenciesNeedAHost(t *testing.T) {
 }
 
 func TestRequiredEndsInACircle(t *testing.T) {
-	if got := Required(map[string][]string{"web": {"api"}, "api": {"db", "web"}, "blog": {"cache"}}, "web"); !slices.Equal(got, []string{"api", "db"}) {
+	if got := TransitiveDependencies(map[string][]string{"web": {"api"}, "api": {"db", "web"}, "blog": {"cache"}}, "web"); !slices.Equal(got, []string{"api", "db"}) {
 		t.Error(got)
 	}
 }

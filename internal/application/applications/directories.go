@@ -15,8 +15,8 @@ type DataDirectory struct {
 	ID string
 	// Path holds what was observed about the directory. For a volume that Docker manages, only Path.Path is set.
 	Path state.LocalPath
-	// Tasks are the running service containers that mount the directory.
-	Tasks []state.LocalContainer
+	// TaskContainers are the running service containers that mount the directory.
+	TaskContainers []state.LocalContainer
 }
 
 // DataDirectories returns the directories on a host that back the services' volumes and writable bind mounts, sorted by
@@ -34,7 +34,7 @@ func DataDirectories(swarm *state.Swarm, h *state.Host) []DataDirectory {
 			}
 			for subject, at := range n.directoriesForMount(m) {
 				id := m.Kind() + "." + state.SourceName(subject, "")
-				found[id] = DataDirectory{ID: id, Path: at, Tasks: n.tasksMounting(subject)}
+				found[id] = DataDirectory{ID: id, Path: at, TaskContainers: n.tasksMounting(subject)}
 			}
 		}
 	}
@@ -48,13 +48,13 @@ func (n *Node) directoriesForMount(m state.DataMount) map[string]state.LocalPath
 	addPath := func(subject, name string) {
 		p := n.storage().Path(name)
 		isDirectory := p != nil && (p.Kind == state.PathDirectory || p.Kind == state.PathEmpty)
-		if isDirectory && IsData(name, n.dataRoot()) {
+		if isDirectory && IsDataPath(name, n.dataRoot()) {
 			found[subject] = *p
 		}
 	}
 	if m.Type == state.MountBind {
 		for _, p := range n.storage().Paths {
-			if state.SourceMatches(m.Source, p.Path) {
+			if state.MountSourceMatches(m.Source, p.Path) {
 				addPath(p.Path, p.Path)
 			}
 		}
@@ -62,7 +62,7 @@ func (n *Node) directoriesForMount(m state.DataMount) map[string]state.LocalPath
 	}
 	for _, v := range n.storage().Volumes {
 		switch {
-		case !state.SourceMatches(m.Source, v.Name):
+		case !state.MountSourceMatches(m.Source, v.Name):
 		case v.Device != "":
 			addPath(v.Name, v.Device)
 		case v.Driver == "local" && v.Type == "" && v.Mountpoint != "":

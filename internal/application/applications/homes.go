@@ -10,8 +10,8 @@ import (
 // Home names a node that holds the current data of a service's volume or directory.
 type Home struct {
 	Service, Kind, Subject, Node string
-	// IsGone reports that the node's host was lost. Another host may have taken the node's name since.
-	IsGone bool
+	// IsHostLost reports that the node's host was lost. Another host may have taken the node's name since.
+	IsHostLost bool
 }
 
 func (f *finder) dataHomes(kind, subject string) []Home {
@@ -26,13 +26,13 @@ func (f *finder) markCurrentAndStaleCopies() {
 		if len(homes) == 0 {
 			continue
 		}
-		if s.Shared && !s.inUse { // A share that is in use is not skipped: it may be another copy than a local home.
+		if s.IsOnNetworkShare && !s.inUse { // A share that is in use is not skipped: it may be another copy than a local home.
 			continue
 		}
 		n := f.nodeByName(s.Node)
-		isObserved := n != nil && n.storage() != nil && s.Unreadable == ""
+		isObserved := n != nil && n.storage() != nil && s.UnreadableReason == ""
 		s.isCurrentCopy = slices.ContainsFunc(homes, func(h Home) bool {
-			return h.Node == s.Node && (!h.IsGone || !isObserved)
+			return h.Node == s.Node && (!h.IsHostLost || !isObserved)
 		})
 		isUserWithoutHome := func(name string) bool {
 			a := f.services[name]
@@ -73,7 +73,7 @@ func (f *finder) addSourcesMissingFromHome() {
 		if own != nil && !own.IsLeftBehind {
 			continue
 		}
-		isListed := slices.ContainsFunc(f.Listed, func(d state.BackupData) bool {
+		isListed := slices.ContainsFunc(f.BackedUpSources, func(d state.BackupData) bool {
 			return d.Kind == h.Kind && d.Subject() == h.Subject && !d.IsLeftBehind
 		})
 		if !isListed {
@@ -81,9 +81,9 @@ func (f *finder) addSourcesMissingFromHome() {
 		}
 		s := f.ensureSource(sourceKey{kind: h.Kind, node: h.Node, subject: h.Subject, variant: "home"})
 		s.isCurrentCopy = true
-		s.Unreadable = "its home, " + h.Node + ", does not have it any more"
-		if h.IsGone {
-			s.Unreadable = "its home, " + h.Node + ", is lost"
+		s.UnreadableReason = "its home, " + h.Node + ", does not have it any more"
+		if h.IsHostLost {
+			s.UnreadableReason = "its home, " + h.Node + ", is lost"
 		}
 		s.addUser(userForService(f.services[h.Service]))
 	}
@@ -92,7 +92,7 @@ func (f *finder) addSourcesMissingFromHome() {
 // formerBindMounts returns the directories that the newest backups read from this node, although their current data are
 // on another node. Such copies remain sources after Docker has removed the last container that mounted them.
 func (f *finder) formerBindMounts(n *Node) (list []bindMount) {
-	for _, d := range f.Listed {
+	for _, d := range f.BackedUpSources {
 		isLocalDirectory := d.Kind == state.DataDirectory && d.Node == n.Name && !d.Shared
 		if !isLocalDirectory || n.storage().Path(d.Subject()) == nil {
 			continue

@@ -25,8 +25,8 @@ func (f *finder) addImages() {
 			s.IsInExternalRegistry = f.isInExternalRegistry(reference, n, image)
 			if image.Incomplete && f.backedUpImage(image.ID) == nil {
 				s.OnlyInRegistry = image.InRegistry
-				s.Unreadable = "Docker lacks a layer to save it, and no registry has confirmed that it has the image, " +
-					"so build it again or fetch the layer, with --user NAME before a private image: " + s.FetchCommand()
+				s.UnreadableReason = "Docker lacks a layer to save it, and no registry has confirmed that it has the image, " +
+					"so build it again or fetch the layer, with --user NAME before a private image: " + s.FetchLayersCommand()
 			}
 			read[key] = s
 		}
@@ -72,14 +72,14 @@ func (f *finder) addImages() {
 
 // backedUpImage returns the image with the given ID that the newest backups contain, or nil if they have none.
 func (f *finder) backedUpImage(id string) *state.BackupImage {
-	return lists.Find(f.Listed, func(d state.BackupData) bool {
+	return lists.Find(f.BackedUpSources, func(d state.BackupData) bool {
 		return d.Image != nil && !d.Missing && d.Image.ID == id
 	}).Image
 }
 
-// FetchCommand returns the ctr command that downloads the missing layers of an image into containerd's store. `docker
+// FetchLayersCommand returns the ctr command that downloads the missing layers of an image into containerd's store. `docker
 // pull` can't do that, because it skips layers that are already unpacked.
-func (s Source) FetchCommand() string {
+func (s Source) FetchLayersCommand() string {
 	tag, _ := state.SplitImage(s.Subject)
 	name := state.ImageRepository(tag)
 	if !strings.Contains(name, "/") {
@@ -95,7 +95,7 @@ func (s Source) FetchCommand() string {
 // from reference, as happens during an update. Docker shows an image ID in place of a tag that now points to another
 // image.
 func imageOfTaskContainer(reference string, c state.LocalContainer, storage *state.Storage) *state.LocalImage {
-	if state.IsPinned(reference) {
+	if state.IsPinnedImage(reference) {
 		_, digest := state.SplitImage(reference)
 		// containerd's store does not list the digest of an image without a name, so the digest is also tried as an ID.
 		return cmp.Or(storage.Resolve(reference), storage.Resolve(digest))

@@ -13,7 +13,7 @@ func (f *finder) addPrunedImages() {
 	for key := range f.sources {
 		isFound[key.subject] = isFound[key.subject] || key.kind == state.DataImage
 	}
-	for _, d := range f.Listed {
+	for _, d := range f.BackedUpSources {
 		if d.Image == nil || isFound[d.Image.Reference] {
 			continue
 		}
@@ -28,7 +28,7 @@ func (f *finder) addPrunedImages() {
 		s.Bytes = d.Bytes
 		s.IsPruned = true
 		if n == nil || n.storage() == nil {
-			s.Unreadable = d.Node + " was not checked"
+			s.UnreadableReason = d.Node + " was not checked"
 		}
 		for _, u := range users {
 			s.addUser(u)
@@ -56,10 +56,10 @@ func (f *finder) usersOfImage(image *state.BackupImage, n *Node) (list []sourceU
 	return list
 }
 
-// TakenOver returns a pruned image as the next backup of a block will see it, and reports whether the block's newest
+// PrunedImageFromBackup returns a pruned image as the next backup of a block will see it, and reports whether the block's newest
 // backup lists the image. newest may be nil. If that backup lacks the image's data, the source is marked unreadable, so
 // that the next backup reports it missing too and retention keeps the last copy.
-func (s Source) TakenOver(newest *state.Backup) (_ Source, isListed bool) {
+func (s Source) PrunedImageFromBackup(newest *state.Backup) (_ Source, isListed bool) {
 	if newest == nil {
 		return s, false
 	}
@@ -67,7 +67,7 @@ func (s Source) TakenOver(newest *state.Backup) (_ Source, isListed bool) {
 		return d.Image != nil && d.Image.Reference == s.Subject
 	})
 	if at >= 0 && newest.Data[at].Missing {
-		s.Unreadable = "no node that was checked has it any more"
+		s.UnreadableReason = "no node that was checked has it any more"
 	}
 	return s, at >= 0
 }

@@ -19,8 +19,8 @@ type Node struct {
 	ID       string
 	Hostname string
 	Address  string
-	// Connected reports that the configuration defines a connection to the node's host.
-	Connected bool
+	// HasConnection reports that the configuration defines a connection to the node's host.
+	HasConnection bool
 	// Host is what was observed on the host, or nil for an undeclared node.
 	Host *state.Host
 }
@@ -39,10 +39,10 @@ type Input struct {
 	Config *schema.Config
 	Swarm  *state.Swarm
 	Nodes  []Node
-	// Listed are the automatically discovered sources of the newest backups. Each stays in the inventory until it is
+	// BackedUpSources are the automatically discovered sources of the newest backups. Each stays in the inventory until it is
 	// known to be no longer needed.
-	Listed []state.BackupData
-	Homes  []Home
+	BackedUpSources []state.BackupData
+	Homes           []Home
 }
 
 // Source is a volume, file, directory or image that applications use, and that a backup may include.
@@ -55,21 +55,21 @@ type Source struct {
 	Subject string
 	// Node names the node from which a backup reads the source.
 	Node string
-	// File reports that the path is a single file.
-	File bool
-	// Shared reports that the source is on network storage, so one Source covers all nodes.
-	Shared bool
+	// IsFile reports that the path is a single file.
+	IsFile bool
+	// IsOnNetworkShare reports that the source is on network storage, so one Source covers all nodes.
+	IsOnNetworkShare bool
 	// Bytes is the source's size, or 0 if it was not measured.
 	Bytes int64
 	// Services and Containers name the Swarm services and the standalone containers that use the source.
 	Services, Containers []string
-	// Labelled reports that a label excludes the source from backups: state.BackupLabel is false on the source itself,
+	// IsExcludedByLabel reports that a label excludes the source from backups: state.BackupOptOutLabel is false on the source itself,
 	// or on all its users.
-	Labelled bool
-	// Unreadable is a clause that explains why the source can't be read now. It is "" for a readable source.
-	Unreadable string
-	// Unconnected reports that the configuration defines no connection to the source's node.
-	Unconnected bool
+	IsExcludedByLabel bool
+	// UnreadableReason is a clause that explains why the source can't be read now. It is "" for a readable source.
+	UnreadableReason string
+	// NodeLacksConnection reports that the configuration defines no connection to the source's node.
+	NodeLacksConnection bool
 	// ExcludeFiles are the patterns of the files that a backup block leaves out of the source's copy.
 	ExcludeFiles []string
 
@@ -77,9 +77,9 @@ type Source struct {
 	// use.
 	Databases []state.Database
 
-	// Owner is CONTAINER:PATH or SERVICE:PATH for an anonymous volume, whose Subject is the name that Docker generated.
+	// AnonymousVolumeOwner is CONTAINER:PATH or SERVICE:PATH for an anonymous volume, whose Subject is the name that Docker generated.
 	// It is "" for any other source.
-	Owner string
+	AnonymousVolumeOwner string
 
 	ImageID string
 	// IsInExternalRegistry reports that a registry outside the swarm is known to have the image.
@@ -134,8 +134,8 @@ type Source struct {
 // ID returns the KIND.NAME identifier by which plans and flags refer to the source.
 func (s Source) ID() string { return s.Kind + "." + s.Name }
 
-// Words describes the source for a message: its ID, its node, and its size if that is known.
-func (s Source) Words() string {
+// Describe describes the source for a message: its ID, its node, and its size if that is known.
+func (s Source) Describe() string {
 	text := s.ID()
 	if !strings.HasSuffix(text, "@"+s.Node) {
 		text += " on " + s.Node
@@ -150,10 +150,10 @@ func (s Source) Words() string {
 type Inventory struct {
 	// Sources lists volumes, then directories, then images, each sorted by Name.
 	Sources []Source
-	// Unchecked names the nodes whose hosts were not observed.
-	Unchecked []string
-	// Homeless are the databases whose files lie in no volume or bind mount that is a source.
-	Homeless []state.Database
+	// UnobservedNodes names the nodes whose hosts were not observed.
+	UnobservedNodes []string
+	// DatabasesWithoutVolume are the databases whose files lie in no volume or bind mount that is a source.
+	DatabasesWithoutVolume []state.Database
 
 	config         *schema.Config
 	perTaskVolumes []state.ServiceVolume
@@ -181,9 +181,9 @@ func Find(in Input) *Inventory {
 		case n.storage() != nil:
 			f.addVolumes(n)
 			f.addBindMountSources(n)
-			inv.Homeless = append(inv.Homeless, f.assignDatabasesToSources(n)...)
-		case n.ID != "" || n.Connected:
-			inv.Unchecked = append(inv.Unchecked, n.Name)
+			inv.DatabasesWithoutVolume = append(inv.DatabasesWithoutVolume, f.assignDatabasesToSources(n)...)
+		case n.ID != "" || n.HasConnection:
+			inv.UnobservedNodes = append(inv.UnobservedNodes, n.Name)
 			f.addUnobservedNodeSources(n)
 		}
 	}
@@ -217,7 +217,7 @@ func (f *finder) ensureSource(key sourceKey) *Source {
 }
 
 func (f *finder) nodeByName(name string) *Node {
-	return lists.Pointer(f.Nodes, func(n *Node) bool { return n.Name == name })
+	return lists.FindPointer(f.Nodes, func(n *Node) bool { return n.Name == name })
 }
 
 // sourceUser is a Swarm service or a standalone container that uses a source.
@@ -280,7 +280,7 @@ func insertSorted(list []string, name string) []string {
 func (f *finder) sortedSources() []*Source {
 	var list []*Source
 	for _, s := range f.sources {
-		s.Labelled = s.Labelled || !s.hasNonExcludedUser
+		s.IsExcludedByLabel = s.IsExcludedByLabel || !s.hasNonExcludedUser
 		list = append(list, s)
 	}
 	slices.SortFunc(list, func(a, b *Source) int {
@@ -289,7 +289,7 @@ func (f *finder) sortedSources() []*Source {
 			cmp.Compare(a.Subject, b.Subject),
 			cmp.Compare(a.Node, b.Node),
 			cmp.Compare(a.ImageID, b.ImageID),
-			cmp.Compare(a.Unreadable, b.Unreadable),
+			cmp.Compare(a.UnreadableReason, b.UnreadableReason),
 		)
 	})
 	return list
@@ -305,8 +305,8 @@ func (f *finder) mergeSharedSources() (list []*Source) {
 			key.variant += " " + s.bindDevicePath
 		}
 		at, again := first[key]
-		if !s.Shared || !again {
-			if s.Shared {
+		if !s.IsOnNetworkShare || !again {
+			if s.IsOnNetworkShare {
 				first[key] = len(list)
 			}
 			list = append(list, s)
@@ -323,14 +323,14 @@ func (f *finder) mergeSharedSources() (list []*Source) {
 		for _, node := range other.nodesUsingShare {
 			kept.nodesUsingShare = insertSorted(kept.nodesUsingShare, node)
 		}
-		kept.Labelled = kept.Labelled && other.Labelled
+		kept.IsExcludedByLabel = kept.IsExcludedByLabel && other.IsExcludedByLabel
 		kept.shrinkLabels.onUsers = lists.AppendNew(kept.shrinkLabels.onUsers, other.shrinkLabels.onUsers...)
 		list[at] = kept
 	}
 	// Drop an unreadable entry for a share that another node can read.
 	return slices.DeleteFunc(list, func(s *Source) bool {
-		return s.Shared && s.Unreadable != "" && slices.ContainsFunc(list, func(o *Source) bool {
-			return o.Shared && o.Unreadable == "" && o.Kind == s.Kind && o.Subject == s.Subject
+		return s.IsOnNetworkShare && s.UnreadableReason != "" && slices.ContainsFunc(list, func(o *Source) bool {
+			return o.IsOnNetworkShare && o.UnreadableReason == "" && o.Kind == s.Kind && o.Subject == s.Subject
 		})
 	})
 }
@@ -339,9 +339,9 @@ func (f *finder) mergeSharedSources() (list []*Source) {
 // is used.
 func (s *Source) readPreference() int {
 	switch {
-	case s.Unconnected:
+	case s.NodeLacksConnection:
 		return 0
-	case s.Unreadable != "":
+	case s.UnreadableReason != "":
 		return 1
 	case !s.inUse:
 		return 2

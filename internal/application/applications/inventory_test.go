@@ -14,7 +14,7 @@ type stack struct{ Input }
 func newStack() *stack {
 	s := &stack{Input{Config: &schema.Config{}, Swarm: &state.Swarm{}}}
 	for _, name := range []string{"a", "b"} {
-		s.Nodes = append(s.Nodes, Node{Name: name, ID: "id-" + name, Hostname: name, Connected: true, Host: &state.Host{Storage: &state.Storage{}}})
+		s.Nodes = append(s.Nodes, Node{Name: name, ID: "id-" + name, Hostname: name, HasConnection: true, Host: &state.Host{Storage: &state.Storage{}}})
 	}
 	return s
 }
@@ -26,7 +26,7 @@ func (s *stack) run(name, kind, source string, nodes ...string) *state.Applicati
 	a := state.Application{Name: name, Mode: state.ModeReplicated, Replicas: uint64(len(nodes)), Mounts: []state.DataMount{{Type: kind, Source: source}}}
 	for i, node := range nodes {
 		task, storage := state.PlannedTask{Slot: i + 1, NodeID: "id-" + node, Running: true}, s.on(node)
-		filled := state.FillTask(source, task, node)
+		filled := state.ExpandTaskTemplate(source, task, node)
 		a.Tasks = append(a.Tasks, task)
 		storage.Containers = append(storage.Containers, state.LocalContainer{Name: name, Service: name, Running: true, Mounts: []state.DataMount{{Type: kind, Source: filled}}})
 		if kind == state.MountVolume {
@@ -69,7 +69,7 @@ func TestWhatABlockTakes(t *testing.T) {
 		"the host's log, which an older backup holds": {func(s *stack, _ *schema.Backup) {
 			s.run("shipper", bind, "/var/log", "a")
 			s.run("blog", bind, "/var/log/blog", "a")
-			s.Listed = []state.BackupData{{Kind: state.DataDirectory, Name: "/var/log", Node: "a", Found: true}}
+			s.BackedUpSources = []state.BackupData{{Kind: state.DataDirectory, Name: "/var/log", Node: "a", Found: true}}
 		}, []string{"directory./var/log/blog on a"}},
 		"a link to the system": {func(s *stack, _ *schema.Backup) {
 			s.run("agent", bind, "/srv/link", "a")
@@ -106,7 +106,7 @@ func TestWhatABlockTakes(t *testing.T) {
 			s, block := newStack(), schema.Backup{Applications: &schema.Applications{Images: schema.ImagesLocal}}
 			c.make(s, &block)
 			var got []string
-			for _, source := range Find(s.Input).TakenBy(block) {
+			for _, source := range Find(s.Input).SourcesIncludedBy(block) {
 				got = append(got, source.ID()+" on "+source.Node)
 			}
 			if !slices.Equal(got, c.want) {
@@ -120,15 +120,15 @@ func TestAnUnreachableNodeIsNotChecked(t *testing.T) {
 	s := newStack()
 	s.run("db", state.MountVolume, "data", "b")
 	s.Nodes[1].Host.Storage = nil
-	s.Listed = []state.BackupData{{Kind: state.DataVolume, Name: "outside", Node: "b", Found: true}}
+	s.BackedUpSources = []state.BackupData{{Kind: state.DataVolume, Name: "outside", Node: "b", Found: true}}
 	inv := Find(s.Input)
-	taken := inv.TakenBy(schema.Backup{Applications: &schema.Applications{}})
-	if !slices.Equal(inv.Unchecked, []string{"b"}) || len(taken) != 2 {
-		t.Fatalf("not checked: %q; taken: %+v", inv.Unchecked, taken)
+	taken := inv.SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{}})
+	if !slices.Equal(inv.UnobservedNodes, []string{"b"}) || len(taken) != 2 {
+		t.Fatalf("not checked: %q; taken: %+v", inv.UnobservedNodes, taken)
 	}
 	for _, source := range taken {
-		if source.Unreadable != "b was not checked" {
-			t.Errorf("%s is unreadable because %q", source.ID(), source.Unreadable)
+		if source.UnreadableReason != "b was not checked" {
+			t.Errorf("%s is unreadable because %q", source.ID(), source.UnreadableReason)
 		}
 	}
 }
@@ -157,16 +157,16 @@ func TestAStoppedApplicationKeepsItsPrunedImage(t *testing.T) {
 	} {
 		s, have := newStack(), ""
 		held.Missing = c.isMissing
-		s.Listed = []state.BackupData{held}
+		s.BackedUpSources = []state.BackupData{held}
 		c.make(s)
-		for _, source := range Find(s.Input).TakenBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesLocal}}) {
+		for _, source := range Find(s.Input).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesLocal}}) {
 			if source.IsPruned {
-				if _, isListed := source.TakenOver(&state.Backup{}); isListed {
+				if _, isListed := source.PrunedImageFromBackup(&state.Backup{}); isListed {
 					t.Errorf("%s: a block takes the image over that never had it", name)
 				}
-				source, _ = source.TakenOver(&state.Backup{Data: s.Listed})
+				source, _ = source.PrunedImageFromBackup(&state.Backup{Data: s.BackedUpSources})
 			}
-			have += source.ID() + " " + source.ImageID + " " + source.Unreadable
+			have += source.ID() + " " + source.ImageID + " " + source.UnreadableReason
 		}
 		if have != c.want {
 			t.Errorf("%s: the block takes %q, want %q", name, have, c.want)
@@ -197,7 +197,7 @@ func TestWhichImagesARegistryServes(t *testing.T) {
 		s.Nodes[0].Host.Engine.ContainerdImages = c.containerd
 		inv := Find(s.Input)
 		for images, want := range map[string]bool{schema.ImagesLocal: !c.served, schema.ImagesAll: true, schema.ImagesNone: false} {
-			if got := len(inv.TakenBy(schema.Backup{Applications: &schema.Applications{Images: images}})) == 1; got != want {
+			if got := len(inv.SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: images}})) == 1; got != want {
 				t.Errorf("%+v with images = %q: stored is %v", c, images, got)
 			}
 		}
@@ -208,9 +208,9 @@ func TestAnUnusedCopyDoesNotHideALoss(t *testing.T) {
 	s := newStack()
 	s.run("db", state.MountVolume, "data").Replicas = 1
 	s.on("b").Volumes = []state.LocalVolume{{Name: "data"}}
-	s.Listed = []state.BackupData{{Kind: state.DataVolume, Name: "data", Node: "a", Found: true}}
+	s.BackedUpSources = []state.BackupData{{Kind: state.DataVolume, Name: "data", Node: "a", Found: true}}
 	found := Find(s.Input).Sources
-	if len(found) != 2 || found[0].Name != "data" || found[0].Node != "a" || found[0].Unreadable == "" || found[1].Name != "data@b" {
+	if len(found) != 2 || found[0].Name != "data" || found[0].Node != "a" || found[0].UnreadableReason == "" || found[1].Name != "data@b" {
 		t.Errorf("the volume that a has lost is not missed: %+v", found)
 	}
 }
@@ -219,7 +219,7 @@ func TestAMountAboveTheDataRootIsListed(t *testing.T) {
 	s := newStack()
 	s.Nodes[0].Host.Engine.DataRoot = "/data/docker"
 	s.run("app", state.MountBind, "/data", "a")
-	if found := Find(s.Input).Sources; len(found) != 1 || found[0].Unreadable == "" {
+	if found := Find(s.Input).Sources; len(found) != 1 || found[0].UnreadableReason == "" {
 		t.Errorf("/data is passed over, or read with the engine's files: %+v", found)
 	}
 }
@@ -228,7 +228,7 @@ func TestAFoundDirectoryLeavesOutADeclaredOne(t *testing.T) {
 	s := newStack()
 	s.run("app", state.MountBind, "/srv/app", "a")
 	block := schema.Backup{Applications: &schema.Applications{}, Data: []schema.Data{{Kind: schema.DataDirectory, Name: "db", Node: "a", Path: "/srv/app/db"}}}
-	if taken := Find(s.Input).TakenBy(block); len(taken) != 1 || !slices.Equal(taken[0].ExcludeFiles, []string{"/db"}) {
+	if taken := Find(s.Input).SourcesIncludedBy(block); len(taken) != 1 || !slices.Equal(taken[0].ExcludeFiles, []string{"/db"}) {
 		t.Errorf("a copy of the running database would take the place of the declared one: %+v", taken)
 	}
 }
@@ -236,7 +236,7 @@ func TestAFoundDirectoryLeavesOutADeclaredOne(t *testing.T) {
 func TestDataOutlastTheirContainer(t *testing.T) {
 	s := newStack()
 	s.on("a").Volumes = []state.LocalVolume{{Name: "notes"}, {Name: "unused"}}
-	s.Listed = []state.BackupData{{Kind: state.DataVolume, Name: "notes", Node: "a", Found: true, Containers: []string{"notes"}},
+	s.BackedUpSources = []state.BackupData{{Kind: state.DataVolume, Name: "notes", Node: "a", Found: true, Containers: []string{"notes"}},
 		{Kind: state.DataVolume, Name: "removed", Node: "a", Found: true, Containers: []string{"removed"}}}
 	if found := Find(s.Input).Sources; len(found) != 1 || found[0].Name != "notes" || !slices.Equal(found[0].Containers, []string{"notes"}) {
 		t.Errorf("the first backup after a recovery takes %+v", found)

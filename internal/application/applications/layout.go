@@ -20,11 +20,11 @@ func (s *Source) setPathDetails(n *Node, p *state.LocalPath) {
 	s.owner, s.mode = p.Owner, p.Mode
 	s.Bytes = cmp.Or(p.Bytes, s.Bytes)
 	if p.Server != "" {
-		s.Shared = true
+		s.IsOnNetworkShare = true
 		s.nodesUsingShare = []string{n.Name}
 	} else if s.Kind == state.DataDirectory {
 		s.nonRootParents = lists.Filter(n.storage().Parents, func(o state.Parent) bool {
-			return o.Path != p.Real && state.Within(p.Real, o.Path)
+			return o.Path != p.Real && state.IsPathWithin(p.Real, o.Path)
 		})
 	}
 }
@@ -32,7 +32,7 @@ func (s *Source) setPathDetails(n *Node, p *state.LocalPath) {
 // Layout returns the links, mount point and parent directories that a backup records about the source's location on its
 // host. It returns nil if the source's path alone describes the location.
 func (s Source) Layout() *state.Layout {
-	if s.Unreadable != "" {
+	if s.UnreadableReason != "" {
 		return s.backedUpLayout
 	}
 	l := &state.Layout{Real: s.hostPath(), Links: s.symlinks, Server: s.networkShare, Nodes: s.nodesUsingShare,
@@ -59,7 +59,7 @@ func (f *finder) layoutOfUnmountedFileSystem(n *Node, p state.LocalPath) *state.
 	if !isDirectory || p.Mount == p.Real {
 		return nil
 	}
-	for _, d := range f.Listed {
+	for _, d := range f.BackedUpSources {
 		if d.Node != n.Name || d.Subject() != p.Path {
 			continue
 		}
@@ -77,19 +77,19 @@ func (f *finder) layoutOfUnmountedFileSystem(n *Node, p state.LocalPath) *state.
 	return nil
 }
 
-// ExcludedBy returns the host paths that applications mount but that a backup block leaves out. It omits network
+// PathsExcludedBy returns the host paths that applications mount but that a backup block leaves out. It omits network
 // shares, because a restore must not create any part of a share on a local disk.
-func (inv *Inventory) ExcludedBy(block schema.Backup) (list []state.ExcludedPath) {
-	taken := inv.TakenBy(block)
+func (inv *Inventory) PathsExcludedBy(block schema.Backup) (list []state.ExcludedPath) {
+	taken := inv.SourcesIncludedBy(block)
 	for _, s := range inv.Sources {
-		isMounted := s.owner != "" && !s.isOnlyForRecreation && !s.Shared
-		if !isMounted || s.DeclaredIn(block) != nil || !inv.IsLeftOut(s, block.Applications) {
+		isMounted := s.owner != "" && !s.isOnlyForRecreation && !s.IsOnNetworkShare
+		if !isMounted || s.DeclaringBlock(block) != nil || !inv.IsExcluded(s, block.Applications) {
 			continue
 		}
-		holdsSource := func(outer Source) bool { return outer.Holds(s) }
-		isInAnother := s.File && s.Labelled && slices.ContainsFunc(taken, holdsSource)
+		holdsSource := func(outer Source) bool { return outer.ArchiveContains(s) }
+		isInAnother := s.IsFile && s.IsExcludedByLabel && slices.ContainsFunc(taken, holdsSource)
 		e := state.ExcludedPath{
-			Path: s.hostPath(), Node: s.Node, File: s.File, Owner: s.owner, Mode: s.mode, Links: s.symlinks,
+			Path: s.hostPath(), Node: s.Node, File: s.IsFile, Owner: s.owner, Mode: s.mode, Links: s.symlinks,
 		}
 		if len(s.symlinks) > 0 {
 			e.Real = s.realPath
@@ -101,9 +101,9 @@ func (inv *Inventory) ExcludedBy(block schema.Backup) (list []state.ExcludedPath
 	return list
 }
 
-// RecordedPaths returns further host paths that must be inspected before a restore, besides the sources of the newest
+// SharedAndExcludedPaths returns further host paths that must be inspected before a restore, besides the sources of the newest
 // backups: the paths on network shares in all backups, and the excluded paths in the newest backups.
-func RecordedPaths(cluster string, repositories []state.Repository) (paths []string) {
+func SharedAndExcludedPaths(cluster string, repositories []state.Repository) (paths []string) {
 	for _, b := range NewestBackups(cluster, repositories) {
 		for _, e := range b.Excluded {
 			paths = insertSorted(paths, e.Path)

@@ -18,9 +18,9 @@ type CopyLocation struct {
 	Directory string
 }
 
-// CopyPlaces returns, sorted by ID, the locations on a host that hold a copy of data which a service uses on another
+// InactiveCopyLocations returns, sorted by ID, the locations on a host that hold a copy of data which a service uses on another
 // node. The caller inspects them to fill in state.Storage.Copies. The host's paths must have been observed.
-func CopyPlaces(swarm *state.Swarm, h *state.Host) []CopyLocation {
+func InactiveCopyLocations(swarm *state.Swarm, h *state.Host) []CopyLocation {
 	n := &Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}
 	isOther := func(o state.HomeHost) bool { return !h.IsNode(o.NodeID) }
 	found := map[string]CopyLocation{}
@@ -60,7 +60,7 @@ func (n *Node) localCopyLocations(mounts []state.DataMount) (list []CopyLocation
 		if name := n.mountedVolumeName(m); name != "" {
 			list = append(list, n.localVolumeLocations(name)...)
 		} else {
-			list = append(list, n.localDirectoryLocations(state.FillNode(m.Source, n.ID, n.Hostname))...)
+			list = append(list, n.localDirectoryLocations(state.ExpandNodeTemplate(m.Source, n.ID, n.Hostname))...)
 		}
 	}
 	return list
@@ -68,7 +68,7 @@ func (n *Node) localCopyLocations(mounts []state.DataMount) (list []CopyLocation
 
 func (n *Node) localVolumeLocations(source string) (list []CopyLocation) {
 	for _, v := range n.storage().Volumes {
-		if !state.SourceMatches(source, v.Name) || v.Shared || v.Type == "tmpfs" {
+		if !state.MountSourceMatches(source, v.Name) || v.Shared || v.Type == "tmpfs" {
 			continue
 		}
 		p := CopyLocation{ID: state.DataVolume + "." + state.SourceName(v.Name, ""), Directory: v.Device}
@@ -88,7 +88,7 @@ func (n *Node) localVolumeLocations(source string) (list []CopyLocation) {
 
 func (n *Node) localDirectoryLocations(source string) (list []CopyLocation) {
 	for _, p := range n.storage().Paths {
-		if !state.SourceMatches(source, p.Path) || !n.isLocalDataPath(p) {
+		if !state.MountSourceMatches(source, p.Path) || !n.isLocalDataPath(p) {
 			continue
 		}
 		id := state.DataDirectory + "." + state.SourceName(p.Path, "")
@@ -101,7 +101,7 @@ func (n *Node) localDirectoryLocations(source string) (list []CopyLocation) {
 
 // isLocalDataPath reports whether a path can hold application data and is on a local disk, not on a network share.
 func (n *Node) isLocalDataPath(p state.LocalPath) bool {
-	isData := func(dir string) bool { return IsData(dir, n.dataRoot()) && n.dataRootExclusionReason(dir) == "" }
+	isData := func(dir string) bool { return IsDataPath(dir, n.dataRoot()) && n.dataRootExclusionReason(dir) == "" }
 	return p.Server == "" && isData(p.Path) && isData(cmp.Or(p.Real, p.Path))
 }
 
@@ -124,14 +124,14 @@ func (n *Node) isMountedByRunningContainer(p CopyLocation) bool {
 func possibleDataHomePaths(swarm *state.Swarm, h *state.Host) (paths []string) {
 	for _, home := range swarm.Homes {
 		if name, isDirectory := strings.CutPrefix(home.ID, state.DataDirectory+"."); isDirectory {
-			paths = insertSorted(paths, state.SourceSubject(name))
+			paths = insertSorted(paths, state.SourceVolumeOrPath(name))
 		}
 	}
 	for i := range swarm.Applications {
 		for _, m := range swarm.Applications[i].Mounts {
 			isWritableBind := m.Type == state.MountBind && !m.ReadOnly
 			isFixed := path.IsAbs(m.Source) && !state.IsTemplate(m.Source)
-			if isWritableBind && isFixed && IsData(m.Source, h.Engine.DataRoot) {
+			if isWritableBind && isFixed && IsDataPath(m.Source, h.Engine.DataRoot) {
 				paths = insertSorted(paths, m.Source)
 			}
 		}

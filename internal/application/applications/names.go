@@ -45,7 +45,7 @@ func (s *Source) nameWithoutSuffix() string {
 		tag, _ := state.SplitImage(s.Subject)
 		return state.SourceName(tag, "")
 	}
-	return state.SourceName(cmp.Or(s.Owner, s.Subject), "")
+	return state.SourceName(cmp.Or(s.AnonymousVolumeOwner, s.Subject), "")
 }
 
 // imageNameSuffix returns the name suffix that distinguishes an image from the others in group, which have the same
@@ -56,7 +56,7 @@ func imageNameSuffix(s *Source, group []*Source) string {
 	if digest != "" && !slices.ContainsFunc(group, func(o *Source) bool { return o != s && o.Subject == s.Subject }) {
 		return state.ShortDigest(digest)
 	}
-	sum := state.FileName(s.Subject + "@" + s.ImageID)
+	sum := state.SafeFileName(s.Subject + "@" + s.ImageID)
 	return sum[len(sum)-12:]
 }
 
@@ -80,7 +80,7 @@ func (f *finder) copyWithPlainName(group []*Source) *Source {
 	// No copy is in use, as when the service is scaled to 0, so the copy that had the plain name in the newest backup
 	// keeps it.
 	for _, s := range group {
-		hadPlainName := slices.ContainsFunc(f.Listed, func(d state.BackupData) bool {
+		hadPlainName := slices.ContainsFunc(f.BackedUpSources, func(d state.BackupData) bool {
 			return d.Kind == s.Kind && d.Name == s.nameWithoutSuffix() && d.Node == s.Node
 		})
 		if hadPlainName {

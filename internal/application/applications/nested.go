@@ -40,16 +40,16 @@ func mergeNestedSources(list []Source) []Source {
 // canIncludeInBackup reports whether the copy of the directory s can serve as the backup of inner. A recovery does not
 // restore a copy that its service has left behind on a former node, so such a copy must not include current data.
 func (s *Source) canIncludeInBackup(inner *Source) bool {
-	return s.Holds(*inner) && (!s.IsLeftBehind || inner.IsLeftBehind)
+	return s.ArchiveContains(*inner) && (!s.IsLeftBehind || inner.IsLeftBehind)
 }
 
 // enclosesOnSameShare reports whether inner lies below the directory s on the same network share. If either source
 // can't be read, the layout in the newest backup decides.
 func (s *Source) enclosesOnSameShare(inner *Source) bool {
-	if !s.Shared || !inner.Shared || inner.hostPath() == s.Subject {
+	if !s.IsOnNetworkShare || !inner.IsOnNetworkShare || inner.hostPath() == s.Subject {
 		return false
 	}
-	if s.Unreadable != "" || inner.Unreadable != "" {
+	if s.UnreadableReason != "" || inner.UnreadableReason != "" {
 		if s.backedUpLayout != nil && slices.Contains(s.backedUpLayout.Nested, inner.hostPath()) {
 			return true
 		}
@@ -57,14 +57,14 @@ func (s *Source) enclosesOnSameShare(inner *Source) bool {
 	}
 	asDirectory := *inner
 	asDirectory.Kind, asDirectory.Subject = state.DataDirectory, inner.hostPath()
-	return s.Holds(asDirectory)
+	return s.ArchiveContains(asDirectory)
 }
 
 // needsSeparateBackup reports whether a source on a network share must be read separately from the enclosing directory
 // outer. Only the node that runs a writer can pause that writer or run its database's tools. The result does not depend
 // on where the tasks run now, so that sources keep their names when Swarm moves a task.
 func (s *Source) needsSeparateBackup(outer *Source) bool {
-	if s.Unreadable != "" {
+	if s.UnreadableReason != "" {
 		return true
 	}
 	hasOtherWriter := slices.ContainsFunc(s.shareWriters, func(name string) bool {
@@ -98,7 +98,7 @@ func (s Source) NestedPaths() []string { return s.nestedSourcePaths }
 // recordShareWriters records, for each source on a network share, which services and containers may write to it.
 func (f *finder) recordShareWriters() {
 	for _, s := range f.sources {
-		if s.Shared && !s.isOnlyForRecreation {
+		if s.IsOnNetworkShare && !s.isOnlyForRecreation {
 			users := slices.Concat(s.Services, s.Containers)
 			s.shareWriters = lists.Filter(users, func(name string) bool { return f.mayWrite(name, s) })
 		}
@@ -114,6 +114,6 @@ func (f *finder) mayWrite(user string, s *Source) bool {
 	} else if n := f.nodeByName(s.Node); n != nil && n.storage() != nil && n.storage().Container(user) != nil {
 		mounts = n.storage().Container(user).Mounts
 	}
-	mounts = lists.Filter(mounts, func(m state.DataMount) bool { return state.SourceMatches(m.Source, s.Subject) })
+	mounts = lists.Filter(mounts, func(m state.DataMount) bool { return state.MountSourceMatches(m.Source, s.Subject) })
 	return len(mounts) == 0 || slices.ContainsFunc(mounts, func(m state.DataMount) bool { return !m.ReadOnly })
 }

@@ -42,7 +42,7 @@ func TestSourcesInsideAnotherMountOnAShare(t *testing.T) {
 		"a node that is down": {func(s *stack) {
 			s.runOnShare("db", "/nas/db", "b")
 			s.Nodes[1].Host.Storage = nil
-			s.Listed = []state.BackupData{{Kind: state.DataDirectory, Name: "/nas/db", Node: "b", Found: true, Shared: true,
+			s.BackedUpSources = []state.BackupData{{Kind: state.DataDirectory, Name: "/nas/db", Node: "b", Found: true, Shared: true,
 				Layout: &state.Layout{Real: "/nas/db", Outer: "/nas"}}}
 		}, []string{outer + "[/db]", "/nas/db on b for [db], 0 databases, without []"}},
 	} {
@@ -50,7 +50,7 @@ func TestSourcesInsideAnotherMountOnAShare(t *testing.T) {
 		s.runOnShare("tool", "/nas", "a")
 		c.add(s)
 		var got []string
-		for _, d := range Find(s.Input).TakenBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesNone}}) {
+		for _, d := range Find(s.Input).SourcesIncludedBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesNone}}) {
 			got = append(got, fmt.Sprintf("%s on %s for %v, %d databases, without %v", d.Name, d.Node, d.Services, len(d.Databases), d.ExcludeFiles))
 		}
 		if !slices.Equal(got, c.want) {

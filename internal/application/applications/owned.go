@@ -39,13 +39,13 @@ func (o Owners) pathClaims() (list []pathClaim) {
 			if !path.IsAbs(p) || state.IsTemplate(p) {
 				continue
 			}
-			if IsData(c.path, "") || o.Volume != "" {
+			if IsDataPath(c.path, "") || o.Volume != "" {
 				list = append(list, c)
 			}
 		}
 	}
 	addWorkload := func(application, user string, mounts []state.DataMount, tasks []state.PlannedTask) {
-		add(pathClaim{application: application, isProjectFolder: true}, panels.PathsOf(application)...)
+		add(pathClaim{application: application, isProjectFolder: true}, panels.ApplicationPaths(application)...)
 		if len(tasks) == 0 {
 			tasks = []state.PlannedTask{{Slot: 1}}
 		}
@@ -56,7 +56,7 @@ func (o Owners) pathClaims() (list []pathClaim) {
 			}
 			for _, m := range mounts {
 				c := pathClaim{application: application, workloadName: user, isMounted: true}
-				source := state.FillTask(m.Source, t, o.Hostname)
+				source := state.ExpandTaskTemplate(m.Source, t, o.Hostname)
 				if m.Type == state.MountBind {
 					add(c, source)
 				} else if source == o.Volume {
@@ -92,17 +92,17 @@ func isProjectFolder(dir, project string) bool {
 	return strings.Contains(plain(path.Base(dir)), plain(project)) || plain(path.Base(parent)) == plain(project)
 }
 
-// OwnedIn returns the sorted paths below dir that belong to particular applications. The paths need not exist, and a
+// OwnedPathsIn returns the sorted paths below dir that belong to particular applications. The paths need not exist, and a
 // project's folder is listed as well as the paths in it. A project's folder is omitted if it also contains another
 // application's files.
-func (o Owners) OwnedIn(dir string) []state.OwnedPath {
-	all := lists.Filter(o.pathClaims(), func(c pathClaim) bool { return state.Within(c.path, dir) })
+func (o Owners) OwnedPathsIn(dir string) []state.OwnedPath {
+	all := lists.Filter(o.pathClaims(), func(c pathClaim) bool { return state.IsPathWithin(c.path, dir) })
 	owned := map[string]state.OwnedPath{}
 	for _, c := range all {
-		inner := lists.Filter(all, func(i pathClaim) bool { return state.Within(i.path, c.path) })
+		inner := lists.Filter(all, func(i pathClaim) bool { return state.IsPathWithin(i.path, c.path) })
 		isInOwnMount := slices.ContainsFunc(all, func(m pathClaim) bool {
 			isOwnMount := m.isMounted && m.application == c.application
-			return isOwnMount && m.path != c.path && state.Within(c.path, m.path)
+			return isOwnMount && m.path != c.path && state.IsPathWithin(c.path, m.path)
 		})
 		isCommonFolder := c.isProjectFolder && slices.ContainsFunc(inner, func(i pathClaim) bool {
 			return i.application != c.application
@@ -126,9 +126,9 @@ func (o Owners) OwnedIn(dir string) []state.OwnedPath {
 	return slices.SortedFunc(maps.Values(owned), func(a, b state.OwnedPath) int { return cmp.Compare(a.Path, b.Path) })
 }
 
-// MayBeDivided reports whether a backed-up directory may contain paths that belong to several applications. d.Path must
+// MayHoldSeveralApplications reports whether a backed-up directory may contain paths that belong to several applications. d.Path must
 // be set. Every declared directory qualifies, because a manifest does not name its applications.
-func MayBeDivided(d state.BackupData) bool {
+func MayHoldSeveralApplications(d state.BackupData) bool {
 	if d.Kind != state.DataDirectory || d.Path == "" {
 		return false
 	}
@@ -138,21 +138,21 @@ func MayBeDivided(d state.BackupData) bool {
 	return len(d.OtherApplications) > 0 || !d.Found || panels.HasApplicationPathsIn(d.Path)
 }
 
-// MountsWhole reports whether one of the mounts covers all of dir, by mounting dir itself or a data directory above it.
-func MountsWhole(mounts []state.DataMount, dir string) bool {
+// MountsWholeDirectory reports whether one of the mounts covers all of dir, by mounting dir itself or a data directory above it.
+func MountsWholeDirectory(mounts []state.DataMount, dir string) bool {
 	return slices.ContainsFunc(mounts, func(m state.DataMount) bool {
 		source := m.Directory()
 		if source == "" {
 			return false
 		}
-		isAbove := state.Within(dir, source) && IsData(source, "")
-		return isAbove || state.SourceMatches(source, dir)
+		isAbove := state.IsPathWithin(dir, source) && IsDataPath(source, "")
+		return isAbove || state.MountSourceMatches(source, dir)
 	})
 }
 
-// MayOwnIn reports whether any of the named applications may own a path in a backed-up directory. MayBeDivided must be
+// MayOwnPathIn reports whether any of the named applications may own a path in a backed-up directory. MayHoldSeveralApplications must be
 // true for the directory.
-func MayOwnIn(d state.BackupData, names []string) bool {
+func MayOwnPathIn(d state.BackupData, names []string) bool {
 	mayBelongToAnyone := !d.Found || panels.HasApplicationPathsIn(d.Path)
 	return slices.ContainsFunc(names, func(name string) bool {
 		return mayBelongToAnyone || d.Application == name || slices.Contains(d.OtherApplications, name)

@@ -25,23 +25,23 @@ var systemDirectoryTrees = []string{
 	"/etc/docker", "/var/lib/docker", "/var/lib/containerd", "/var/lib/requeen", "/var/log/journal",
 }
 
-// IsData reports whether a host path can hold application data, judging only by its name. dataRoot is Docker's data
+// IsDataPath reports whether a host path can hold application data, judging only by its name. dataRoot is Docker's data
 // root, or "" if that is unknown.
-func IsData(path, dataRoot string) bool {
+func IsDataPath(path, dataRoot string) bool {
 	switch {
-	case dataRoot != "" && state.Within(path, dataRoot):
+	case dataRoot != "" && state.IsPathWithin(path, dataRoot):
 		return false
 	case slices.Contains(systemPaths, path):
 		return false
-	case slices.ContainsFunc(systemDirectoryTrees, func(tree string) bool { return state.Within(path, tree) }):
+	case slices.ContainsFunc(systemDirectoryTrees, func(tree string) bool { return state.IsPathWithin(path, tree) }):
 		return false
 	}
 	return !strings.HasSuffix(path, ".sock")
 }
 
-// IsHostsOwn reports whether a discovered source in a backup is a directory of the host's operating system. Older
+// IsSystemDirectory reports whether a discovered source in a backup is a directory of the host's operating system. Older
 // backups may contain such a directory, for example /var/log.
-func IsHostsOwn(d state.BackupData) bool {
+func IsSystemDirectory(d state.BackupData) bool {
 	isDiscoveredDirectory := d.Found && d.Kind == state.DataDirectory && d.Inside == nil
-	return isDiscoveredDirectory && !IsData(state.SourceSubject(d.Name), "")
+	return isDiscoveredDirectory && !IsDataPath(state.SourceVolumeOrPath(d.Name), "")
 }

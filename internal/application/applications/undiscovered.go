@@ -40,8 +40,8 @@ func (f *finder) addClusterVolumes(n *Node) {
 			}
 			if f.sources[key] == nil {
 				s := f.ensureSource(key)
-				s.Shared = true
-				s.Unreadable = "it is a cluster volume (CSI), so back it up at its storage, and exclude it"
+				s.IsOnNetworkShare = true
+				s.UnreadableReason = "it is a cluster volume (CSI), so back it up at its storage, and exclude it"
 			}
 			f.ensureSource(key).addUser(userForService(a))
 		}
@@ -64,7 +64,7 @@ func (f *finder) addImageIfMissing(n *Node, c *state.LocalContainer) {
 		}
 	}
 	s := f.ensureSource(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: c.ImageID})
-	s.Unreadable = reason
+	s.UnreadableReason = reason
 	s.IsInExternalRegistry = f.isInExternalRegistry(reference, n, &state.LocalImage{})
 	s.addUser(u)
 }
@@ -76,13 +76,13 @@ func (f *finder) addMissingMountSources(n *Node, c *state.LocalContainer) {
 		if m.Type == state.MountBind {
 			p := n.storage().Path(m.Source)
 			key.kind = state.DataDirectory
-			isGone = p != nil && p.Kind == state.PathMissing && IsData(m.Source, n.dataRoot())
+			isGone = p != nil && p.Kind == state.PathMissing && IsDataPath(m.Source, n.dataRoot())
 		}
 		if !isGone || f.isMountOfSingleTask(c, m) {
 			continue
 		}
 		if f.sources[key] == nil {
-			f.ensureSource(key).Unreadable = "a running container mounts it, but " + n.Name + " does not have it any more"
+			f.ensureSource(key).UnreadableReason = "a running container mounts it, but " + n.Name + " does not have it any more"
 		}
 		f.ensureSource(key).addUser(f.userForContainer(c))
 	}

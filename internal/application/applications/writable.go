@@ -9,6 +9,6 @@ import (
 // HasWritableMounts reports whether a service can write to a volume or data directory that outlasts its tasks.
 func HasWritableMounts(a *state.Application) bool {
 	return len(a.ClusterVolumes) > 0 || slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
-		return !m.ReadOnly && (m.Type == state.MountVolume || IsData(m.Source, ""))
+		return !m.ReadOnly && (m.Type == state.MountVolume || IsDataPath(m.Source, ""))
 	})
 }

@@ -24,10 +24,10 @@ type Reader func(path string) (content []byte, isKnown bool)
 // includes endless.
 const maxComposeFiles = 200
 
-// NamedFiles returns the sorted paths of the files that the given Compose files refer to, directly or through include
+// ReferencedFiles returns the sorted paths of the files that the given Compose files refer to, directly or through include
 // and extends. Relative paths are resolved against dir. Each of the gaps is a clause about a file that could not be
 // read or a path that could not be resolved.
-func NamedFiles(dir string, files []string, read Reader) (paths, problems []string) {
+func ReferencedFiles(dir string, files []string, read Reader) (paths, problems []string) {
 	p := &referenceCollector{read: read, visited: map[[2]string]bool{}}
 	for _, file := range files {
 		p.visitFile(file, dir)

@@ -28,7 +28,7 @@ func TestNamedFiles(t *testing.T) {
 		"no answer":             {file: "include: [/mnt/x.yml]", paths: "/mnt/.env /mnt/x.yml", gaps: "/mnt/x.yml can't be read"},
 	} {
 		others["/srv/app/compose.yml"] = c.file
-		paths, gaps := NamedFiles("/srv/app", []string{"/srv/app/compose.yml"}, func(path string) ([]byte, bool) {
+		paths, gaps := ReferencedFiles("/srv/app", []string{"/srv/app/compose.yml"}, func(path string) ([]byte, bool) {
 			content, isKnown := others[path]
 			return []byte(content), isKnown
 		})

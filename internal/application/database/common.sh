@@ -3,12 +3,12 @@
 #
 #   drill                    starts a server in the working directory and asks it something; see start_copy
 #   copy DIRECTORY SCRATCH   with a Tool: writes a tar archive, and at last requeen-whole to standard error
-#   snapshot ARGUMENT…       with a Snapshot or a Saver: has the server write its data
+#   snapshot ARGUMENT…       with a Snapshot or a SaverProcess: has the server write its data
 #   save MS ARGUMENT…        with a Snapshot: the same before a stop; it also blocks writes for MS milliseconds
 #   unblock, shut_down       with a Snapshot, and its arguments: ends that block, or the server
 #   survey DIRECTORY         with Omissions: prints "WORD NAME" for each, "link PATH<tab>TARGET" for links, and "libraries LIST"
 #   dump, restore            with SupportsDump: writes a dump of the running server, or feeds it with one
-#   member                   with HasMembers: prints what ParseStanding reads; with a Snapshot it gets that one's arguments
+#   member                   with SupportsReplication: prints what ParseMemberStatus reads; with a Snapshot it gets that one's arguments
 #   count LIMIT [DIRECTORY]  with a Server: prints what ParseCounts reads; with a Snapshot it gets that one's arguments
 #
 # shellcheck disable=SC2034 # the kinds read the variables

@@ -61,7 +61,7 @@ func TestSQLiteIsCountedInItsPages(t *testing.T) {
 			}
 			expect := func() {
 				t.Helper()
-				got, err := CountSQLite(dir, []string{"./a.db"}, 10000)
+				got, err := CountSQLiteRows(dir, []string{"./a.db"}, 10000)
 				large := got["a.db:large"]
 				if want["a.db:large"] = large; err != nil || !maps.Equal(got, want) {
 					t.Fatalf("got %v, %v", got, err)
@@ -79,7 +79,7 @@ func TestSQLiteIsCountedInItsPages(t *testing.T) {
 			run("pragma cache_size = 1; begin; delete from keyed; insert into orders select zeroblob(1000) from generate_series(1, 3000)")
 			if strings.HasSuffix(settings, "wal") {
 				expect()
-			} else if got, err := CountSQLite(dir, []string{"a.db"}, 10000); err == nil {
+			} else if got, err := CountSQLiteRows(dir, []string{"a.db"}, 10000); err == nil {
 				t.Errorf("half a transaction counts as %v", got)
 			}
 			run("rollback; pragma wal_checkpoint(restart); insert into orders values (1)")
@@ -89,7 +89,7 @@ func TestSQLiteIsCountedInItsPages(t *testing.T) {
 			if err := os.Truncate(filepath.Join(dir, "a.db"), 70000); err != nil {
 				t.Fatal(err)
 			}
-			if got, err := CountSQLite(dir, []string{"a.db"}, 10000); err == nil {
+			if got, err := CountSQLiteRows(dir, []string{"a.db"}, 10000); err == nil {
 				t.Errorf("a truncated file counts as %v", got)
 			}
 		})

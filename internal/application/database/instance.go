@@ -19,8 +19,8 @@ type Instance struct {
 	Mark      string // Mark is a digest of the identifier that the database generated when it was initialised.
 }
 
-// MostIdentitySize is the largest size, in bytes, of a file that can hold a database's identifier.
-const MostIdentitySize = 256 << 10
+// MaxIdentifierFileSize is the largest size, in bytes, of a file that can hold a database's identifier.
+const MaxIdentifierFileSize = 256 << 10
 
 // identifierFile describes the file in which a kind of database keeps an identifier that the server never changes and
 // that every copy method preserves.
@@ -89,14 +89,14 @@ func identifierFileIndex(file string) int {
 	})
 }
 
-// MayIdentify reports whether a regular file with this path and size may hold a database's identifier, so that
+// MayHoldInstanceID reports whether a regular file with this path and size may hold a database's identifier, so that
 // InstanceFinder needs its content.
-func MayIdentify(file string, size int64) bool {
-	return size <= MostIdentitySize && identifierFileIndex(file) >= 0
+func MayHoldInstanceID(file string, size int64) bool {
+	return size <= MaxIdentifierFileSize && identifierFileIndex(file) >= 0
 }
 
-// HasInstances reports whether data directories of this kind contain an identifier that InstanceFinder can read.
-func (k Kind) HasInstances() bool {
+// HasInstanceID reports whether data directories of this kind contain an identifier that InstanceFinder can read.
+func (k Kind) HasInstanceID() bool {
 	return slices.ContainsFunc(identifierFiles, func(i identifierFile) bool { return i.kind == k.Name })
 }
 
@@ -107,9 +107,9 @@ type InstanceFinder struct {
 	idDigests map[string][][]string
 }
 
-// Add records the identifier in a file's content, if there is one. MayIdentify must be true for the file, and the path
+// AddFile records the identifier in a file's content, if there is one. MayHoldInstanceID must be true for the file, and the path
 // must be clean and relative.
-func (f *InstanceFinder) Add(file string, content []byte) {
+func (f *InstanceFinder) AddFile(file string, content []byte) {
 	at := identifierFileIndex(file)
 	kind, dir := identifierFiles[at], path.Dir(file)
 	identifier := kind.readIdentifier(path.Base(file), content)

@@ -9,8 +9,8 @@ import (
 func instancesOf(files map[string]string) []Instance {
 	var f InstanceFinder
 	for file, content := range files {
-		if MayIdentify(file, int64(len(content))) {
-			f.Add(file, []byte(content))
+		if MayHoldInstanceID(file, int64(len(content))) {
+			f.AddFile(file, []byte(content))
 		}
 	}
 	return f.Instances()

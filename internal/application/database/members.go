@@ -38,16 +38,16 @@ type Standing struct {
 	IsFinal bool
 }
 
-// MemberCommand returns the command that prints a server's replication status for ParseStanding. The kind must have
-// HasMembers set. For PostgreSQL, use StandbyCommand instead.
-func (k Kind) MemberCommand() []string { return k.scriptCommand("member") }
+// MemberStatusCommand returns the command that prints a server's replication status for ParseMemberStatus. The kind must have
+// SupportsReplication set. For PostgreSQL, use StandbyCommand instead.
+func (k Kind) MemberStatusCommand() []string { return k.scriptCommand("member") }
 
-// MemberCommand returns the command that prints the server's replication status for ParseStanding.
-func (l *Login) MemberCommand() []string { return l.kind.scriptCommand("member", l.args...) }
+// MemberStatusCommand returns the command that prints the server's replication status for ParseMemberStatus.
+func (l *Login) MemberStatusCommand() []string { return l.kind.scriptCommand("member", l.args...) }
 
-// ParseStanding parses the output of a MemberCommand, which is either "alone" or "member ROLE GROUP[/SHARD] POSITION
+// ParseMemberStatus parses the output of a MemberStatusCommand, which is either "alone" or "member ROLE GROUP[/SHARD] POSITION
 // [FAULT]". A GROUP of "-" means that there is no group.
-func ParseStanding(output string) (Standing, error) {
+func ParseMemberStatus(output string) (Standing, error) {
 	for line := range strings.Lines(output) {
 		switch fields := strings.Fields(line); {
 		case len(fields) == 1 && fields[0] == "alone":
@@ -72,22 +72,22 @@ func identifierDigest(identifier string) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// EtcdCommand returns the command and environment variables that read a key through etcd's leader, which succeeds only
+// EtcdStatusCommand returns the command and environment variables that read a key through etcd's leader, which succeeds only
 // on a healthy member. The command uses no shell, because etcd's images have none. The container's own variables may
 // supply another address and certificates.
-func EtcdCommand() (args, env []string) {
+func EtcdStatusCommand() (args, env []string) {
 	return []string{"etcdctl", "get", "requeen", "--keys-only", "--write-out=json"}, []string{"ETCDCTL_API=3"}
 }
 
-// IsEtcdLoginRefused reports whether an EtcdCommand failed only because it was not authenticated. Such a member is
+// IsEtcdLoginRefused reports whether an EtcdStatusCommand failed only because it was not authenticated. Such a member is
 // healthy, because etcd checks the login after a quorum has confirmed the read.
 func IsEtcdLoginRefused(stderr string) bool {
 	return strings.Contains(stderr, "etcdserver: user name is empty") ||
 		strings.Contains(stderr, "etcdserver: permission denied")
 }
 
-// ParseEtcdStanding parses the output of an EtcdCommand into the member's replication status.
-func ParseEtcdStanding(output string) (Standing, error) {
+// ParseEtcdMemberStatus parses the output of an EtcdStatusCommand into the member's replication status.
+func ParseEtcdMemberStatus(output string) (Standing, error) {
 	var answer struct {
 		Header struct {
 			ClusterID uint64 `json:"cluster_id"`
@@ -104,21 +104,25 @@ func ParseEtcdStanding(output string) (Standing, error) {
 	}, nil
 }
 
-// JoinsEmpty reports whether a lost member of this kind of replicated database is usually replaced by adding an empty
+// ReplacementMemberStartsEmpty reports whether a lost member of this kind of replicated database is usually replaced by adding an empty
 // member.
-func JoinsEmpty(kind string) bool { return kind == Etcd || kind == MongoDB || kind == galera }
+func ReplacementMemberStartsEmpty(kind string) bool {
+	return kind == Etcd || kind == MongoDB || kind == galera
+}
 
-// FollowsAnyPrimary reports whether secondaries of this kind of database discard their data when their primary comes
+// SecondariesResyncFromOlderPrimary reports whether secondaries of this kind of database discard their data when their primary comes
 // back with older data.
-func FollowsAnyPrimary(kind string) bool { return kind == Redis || kind == Valkey }
+func SecondariesResyncFromOlderPrimary(kind string) bool { return kind == Redis || kind == Valkey }
 
-// IsRefilled reports whether a restore rebuilds the secondaries of this kind of database from their primary. The
+// RestoreRebuildsSecondaries reports whether a restore rebuilds the secondaries of this kind of database from their primary. The
 // backups of the secondaries then need not date from the same moment as the primary's.
-func IsRefilled(kind string) bool { return kind == PostgreSQL }
+func RestoreRebuildsSecondaries(kind string) bool { return kind == PostgreSQL }
 
-// NeedsItsPrimary reports whether this kind of database has no built-in failover to replace a lost primary.
-func NeedsItsPrimary(kind string) bool { return kind == PostgreSQL || FollowsBlindly(kind) }
+// LacksAutomaticFailover reports whether this kind of database has no built-in failover to replace a lost primary.
+func LacksAutomaticFailover(kind string) bool {
+	return kind == PostgreSQL || SecondariesMayDivergeSilently(kind)
+}
 
-// FollowsBlindly reports whether secondaries of this kind of database may keep replicating from a primary that was
+// SecondariesMayDivergeSilently reports whether secondaries of this kind of database may keep replicating from a primary that was
 // restored to an older state, while they retain their own newer rows.
-func FollowsBlindly(kind string) bool { return kind == MySQL || kind == MariaDB }
+func SecondariesMayDivergeSilently(kind string) bool { return kind == MySQL || kind == MariaDB }

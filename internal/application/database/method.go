@@ -26,72 +26,72 @@ const (
 	ByReading = "none"
 )
 
-// Tool describes a database's native backup tool, which copies a running server into a data directory that a server can
+// BackupTool describes a database's native backup tool, which copies a running server into a data directory that a server can
 // start from.
-type Tool struct {
+type BackupTool struct {
 	// Method is the tool's name in manifests.
 	Method string
-	// Words completes the sentence "It is copied …".
-	Words string
-	// Parts are glob patterns of the files that a server needs in order to start from the copy.
-	Parts []string
-	// Omits is a file to drop from the tool's output, because a restored server would never delete it.
-	Omits string
+	// Description completes the sentence "It is copied …".
+	Description string
+	// RequiredFiles are glob patterns of the files that a server needs in order to start from the copy.
+	RequiredFiles []string
+	// DiscardedFile is a file to drop from the tool's output, because a restored server would never delete it.
+	DiscardedFile string
 	// FollowedLogSymlink is the name of the log directory, which the tool copies even if the data directory only has a
 	// symbolic link to it.
 	FollowedLogSymlink string
-	// UsesScratch reports that the tool first writes its copy into the scratch directory, which gives all files a new
+	// UsesScratchDirectory reports that the tool first writes its copy into the scratch directory, which gives all files a new
 	// modification time.
-	UsesScratch bool
+	UsesScratchDirectory bool
 }
 
 const (
-	// Scratch is the directory in a server's container where a backup tool may write its temporary copy.
-	Scratch = "/var/tmp/requeen-copy"
-	// WholeMark is the last text that a successful CopyCommand writes to standard error.
-	WholeMark = "requeen-whole"
+	// ScratchDirectory is the directory in a server's container where a backup tool may write its temporary copy.
+	ScratchDirectory = "/var/tmp/requeen-copy"
+	// CopyCompleteMarker is the last text that a successful CopyCommand writes to standard error.
+	CopyCompleteMarker = "requeen-whole"
 )
 
 // CopyCommand returns the command that copies a server's data directory with the kind's backup tool, and writes the
 // copy to standard output as a tar archive. The command must run as the server's user, and exits when its standard
 // input is closed.
 func (k Kind) CopyCommand(directory string) []string {
-	return k.scriptCommand("copy", directory, Scratch)
+	return k.scriptCommand("copy", directory, ScratchDirectory)
 }
 
 // SnapshotMethod describes how to make an in-memory server, such as Redis, write all its data to a file.
 type SnapshotMethod struct {
 	// Login returns the arguments and environment variables that the kind's script needs to connect to the server.
 	Login func(Container) (args, env []string)
-	// Remedy is the advice for a failed snapshot. It consists of sentences, without the final full stop.
-	Remedy string
+	// FailureRemedy is the advice for a failed snapshot. It consists of sentences, without the final full stop.
+	FailureRemedy string
 }
 
 // Container describes the container of a running server, as far as that is needed to work out how to log in.
 type Container struct {
 	// Command and Env are the container's command line and environment.
 	Command, Env []string
-	// Directory is the server's data directory.
-	Directory string
-	// Title is the process title, which is the command line that the server displays.
-	Title string
-	// Addresses are the socket paths and ADDRESS:PORT pairs on which the server listens.
-	Addresses []string
-	// ReadFile returns the output of ReadCommand for a file in the container, or "" if the command fails.
+	// DataDirectory is the server's data directory.
+	DataDirectory string
+	// ProcessTitle is the process title, which is the command line that the server displays.
+	ProcessTitle string
+	// ListenAddresses are the socket paths and ADDRESS:PORT pairs on which the server listens.
+	ListenAddresses []string
+	// ReadFile returns the output of ReadFileCommand for a file in the container, or "" if the command fails.
 	ReadFile func(name string) string
 }
 
-// ReadCommand returns the command that prints the first megabyte of a regular file in a container. name may also be a
+// ReadFileCommand returns the command that prints the first megabyte of a regular file in a container. name may also be a
 // program in the container's PATH.
-func ReadCommand(name string) []string {
+func ReadFileCommand(name string) []string {
 	return []string{
 		"sh", "-c", `[ -f "$1" ] || set -- "$(command -v "$1")"; [ -f "$1" ] && head -c 1000000 <"$1"`,
 		"requeen", name,
 	}
 }
 
-// MethodOfAnswer returns the copy method to use for a server, given the output of its SnapshotCommand.
-func MethodOfAnswer(answer string) string {
+// MethodFromSnapshotOutput returns the copy method to use for a server, given the output of its SnapshotCommand.
+func MethodFromSnapshotOutput(answer string) string {
 	switch strings.TrimSpace(answer) {
 	case "log": // The server would start from its append-only log, so a snapshot can't replace the log.
 		return ByPause
@@ -121,23 +121,23 @@ func (k Kind) Login(c Container) *Login {
 // SnapshotCommand returns the command that makes the server write a snapshot while it keeps serving requests.
 func (l *Login) SnapshotCommand() []string { return l.kind.scriptCommand("snapshot", l.args...) }
 
-// WriteBlock is how long a server blocks writes after a SaveCommand. The block expires by itself, because requeen may
+// WriteBlockDuration is how long a server blocks writes after a SaveCommand. The block expires by itself, because requeen may
 // be killed before it has stopped the server.
-const WriteBlock = 2 * time.Minute
+const WriteBlockDuration = 2 * time.Minute
 
 // SaveCommand returns the command that makes the server block writes and save every write that it has acknowledged.
 func (l *Login) SaveCommand() []string {
-	return append(l.kind.scriptCommand("save", strconv.FormatInt(WriteBlock.Milliseconds(), 10)), l.args...)
+	return append(l.kind.scriptCommand("save", strconv.FormatInt(WriteBlockDuration.Milliseconds(), 10)), l.args...)
 }
 
-// UnblockCommand returns the command that lets the server accept writes again after a SaveCommand.
-func (l *Login) UnblockCommand() []string { return l.kind.scriptCommand("unblock", l.args...) }
+// UnblockWritesCommand returns the command that lets the server accept writes again after a SaveCommand.
+func (l *Login) UnblockWritesCommand() []string { return l.kind.scriptCommand("unblock", l.args...) }
 
 // ShutdownCommand returns the command that shuts the server down in the same way as its stop signal.
 func (l *Login) ShutdownCommand() []string { return l.kind.scriptCommand("shut_down", l.args...) }
 
-// Method returns the copy method that a backup tries first for most databases of this kind.
-func (k Kind) Method() string {
+// PreferredCopyMethod returns the copy method that a backup tries first for most databases of this kind.
+func (k Kind) PreferredCopyMethod() string {
 	switch {
 	case k.Tool.Method != "":
 		return k.Tool.Method
@@ -147,8 +147,8 @@ func (k Kind) Method() string {
 	return ByPause
 }
 
-// ToolOf returns the native backup tool that a copy method uses. found is false if the method uses no tool.
-func ToolOf(method string) (tool Tool, found bool) {
+// BackupToolForMethod returns the native backup tool that a copy method uses. found is false if the method uses no tool.
+func BackupToolForMethod(method string) (tool BackupTool, found bool) {
 	if method == backupAPITool.Method {
 		return backupAPITool, true
 	}
@@ -157,13 +157,13 @@ func ToolOf(method string) (tool Tool, found bool) {
 			return k.Tool, true
 		}
 	}
-	return Tool{}, false
+	return BackupTool{}, false
 }
 
-// MethodWords returns a phrase for a copy method that completes the sentence "It is copied …".
-func MethodWords(method string) string {
-	if tool, found := ToolOf(method); found {
-		return tool.Words
+// DescribeCopyMethod returns a phrase for a copy method that completes the sentence "It is copied …".
+func DescribeCopyMethod(method string) string {
+	if tool, found := BackupToolForMethod(method); found {
+		return tool.Description
 	}
 	switch method {
 	case ByOldSnapshot:
@@ -180,26 +180,26 @@ func MethodWords(method string) string {
 	return "while it may be written to"
 }
 
-// Attempt describes one attempt to copy a running database.
-type Attempt struct {
+// CopyAttempt describes one attempt to copy a running database.
+type CopyAttempt struct {
 	Method string
 	// Containers are the containers that write to the database's files.
 	Containers []string
-	// IsSpread reports that some of the database's files lie outside its data directory.
-	IsSpread bool
+	// HasFilesOutsideDataDirectory reports that some of the database's files lie outside its data directory.
+	HasFilesOutsideDataDirectory bool
 }
 
-// MethodAfter returns the copy method for this attempt, given that an earlier attempt to copy the same database has
+// FallbackMethod returns the copy method for this attempt, given that an earlier attempt to copy the same database has
 // failed. A tool falls back to a pause, and a pause falls back to reading the live files.
-func (a Attempt) MethodAfter(failed Attempt) string {
-	_, isByTool := ToolOf(a.Method)
+func (a CopyAttempt) FallbackMethod(failed CopyAttempt) string {
+	_, isByTool := BackupToolForMethod(a.Method)
 	switch {
 	case !isByTool && !slices.Equal(a.Containers, failed.Containers):
 		// The task was replaced, so try the same method on the new task before accepting a flawed copy.
 		return a.Method
 	case failed.Method == BySnapshot && a.Method == BySnapshot: // A pause would find no newer data on disk.
 		return ByOldSnapshot
-	case failed.Method == ByPause || a.Method == ByReading || a.IsSpread:
+	case failed.Method == ByPause || a.Method == ByReading || a.HasFilesOutsideDataDirectory:
 		return ByReading
 	}
 	return ByPause

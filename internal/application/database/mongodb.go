@@ -13,14 +13,14 @@ const MongoDB = "mongodb"
 var mongoDBScript string
 
 var mongoDB = Kind{
-	Name: MongoDB, Title: "MongoDB", Script: mongoDBScript, HasMembers: true,
+	Name: MongoDB, DisplayName: "MongoDB", Script: mongoDBScript, SupportsReplication: true,
 	Server: Server{
-		Processes: []string{"mongod"},
-		Lock:      "WiredTiger.lock",
-		Entries:   []string{"WiredTiger", "journal"},
-		Matches:   func(d Directory) bool { return d["WiredTiger"].IsFile },
-		IsSpread:  func(d Directory) bool { return d["journal"].IsLink },
-		DataFiles: regexp.MustCompile(`\.wt$|(^|/)WiredTiger[^/]*$`),
+		ProcessNames:                 []string{"mongod"},
+		LockFile:                     "WiredTiger.lock",
+		EntriesToInspect:             []string{"WiredTiger", "journal"},
+		MatchesDataDirectory:         func(d DirectoryEntries) bool { return d["WiredTiger"].IsFile },
+		HasFilesOutsideDataDirectory: func(d DirectoryEntries) bool { return d["journal"].IsLink },
+		DataFilePattern:              regexp.MustCompile(`\.wt$|(^|/)WiredTiger[^/]*$`),
 	},
-	DumpMarks: DumpMarkers{Begin: "\x6d\xe2\x99\x81", End: "\xff\xff\xff\xff"},
+	DumpMarkers: DumpMarkers{Begin: "\x6d\xe2\x99\x81", End: "\xff\xff\xff\xff"},
 }

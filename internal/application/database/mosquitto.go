@@ -11,15 +11,15 @@ var mosquittoScript string
 // mosquitto describes the Mosquitto MQTT broker, which saves its messages only every half hour unless it is asked to
 // save.
 var mosquitto = Kind{
-	Name: "mosquitto", Title: "Mosquitto", Script: mosquittoScript, Saver: "mosquitto",
+	Name: "mosquitto", DisplayName: "Mosquitto", Script: mosquittoScript, SaverProcess: "mosquitto",
 	Snapshot: SnapshotMethod{
-		Remedy: "A snapshot needs sh in the container, and a persistence_location that Mosquitto can write to",
+		FailureRemedy: "A snapshot needs sh in the container, and a persistence_location that Mosquitto can write to",
 	},
 }
 
-// SaverNamed returns the kind whose save-only process, such as mosquitto, has the given name.
-func SaverNamed(process string) (kind Kind, found bool) {
-	at := slices.IndexFunc(supportedKinds, func(k Kind) bool { return k.Saver != "" && k.Saver == process })
+// KindForSaverProcess returns the kind whose save-only process, such as mosquitto, has the given name.
+func KindForSaverProcess(process string) (kind Kind, found bool) {
+	at := slices.IndexFunc(supportedKinds, func(k Kind) bool { return k.SaverProcess != "" && k.SaverProcess == process })
 	if at < 0 {
 		return Kind{}, false
 	}

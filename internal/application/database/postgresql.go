@@ -13,7 +13,7 @@ const (
 	ByBackupAPI  = "pg_backup_start" // The host reads the changed files while the server is in backup mode.
 )
 
-var backupAPITool = Tool{Method: ByBackupAPI, Words: "by pg_backup_start"}
+var backupAPITool = BackupTool{Method: ByBackupAPI, Description: "by pg_backup_start"}
 
 // BackupSessionCommand returns a command that prints the real paths of PostgreSQL's data directory and WAL directory,
 // one per line, and then executes the SQL statements from its standard input until one fails. The command must run as
@@ -28,15 +28,15 @@ var postgreSQLScript string
 //go:embed postgresql_standby.sh
 var standbyScript string
 
-// Slots is the phrase with which messages and manifests name the replication slots that a copy lacks.
-const Slots = "its replication slots"
+// ReplicationSlotsPhrase is the phrase with which messages and manifests name the replication slots that a copy lacks.
+const ReplicationSlotsPhrase = "its replication slots"
 
-// Unreachable is the output of a StandbyCommand that failed because the standby has no network route to its primary.
-const Unreachable = "unreachable\n"
+// PrimaryUnreachableOutput is the output of a StandbyCommand that failed because the standby has no network route to its primary.
+const PrimaryUnreachableOutput = "unreachable\n"
 
-// Unknown is the output of a StandbyCommand that failed because no available login can read the standby's replication
+// StandbyStatusUnknownOutput is the output of a StandbyCommand that failed because no available login can read the standby's replication
 // status.
-const Unknown = "unknown\n"
+const StandbyStatusUnknownOutput = "unknown\n"
 
 // StandbyCommand returns the command that prints the replication status of the PostgreSQL server with the given data
 // directory. The command fails for a standby that does not replicate from its primary within a minute. If refills is
@@ -52,22 +52,24 @@ func StandbyCommand(directory string, shouldRebuild bool) []string {
 }
 
 var postgreSQL = Kind{
-	Name: PostgreSQL, Title: "PostgreSQL", Script: postgreSQLScript, HasMembers: true,
+	Name: PostgreSQL, DisplayName: "PostgreSQL", Script: postgreSQLScript, SupportsReplication: true,
 	Server: Server{
-		Processes: []string{"postgres", "postmaster", ".postgres-wrapp"}, // Nix, and so Supabase, uses the last name.
-		Entries:   []string{"PG_VERSION", "base", "pg_wal", "pg_tblspc"},
-		Matches:   func(d Directory) bool { return d["PG_VERSION"].IsFile },
-		IsSpread:  func(d Directory) bool { return d["base"].IsLink || d["pg_wal"].IsLink || d["pg_tblspc"].HasEntries },
-		DataFiles: regexp.MustCompile(`^(base|global|pg_(wal|xlog|xact|clog|multixact|commit_ts|twophase|logical|tblspc))/`),
+		ProcessNames:         []string{"postgres", "postmaster", ".postgres-wrapp"}, // Nix, and so Supabase, uses the last name.
+		EntriesToInspect:     []string{"PG_VERSION", "base", "pg_wal", "pg_tblspc"},
+		MatchesDataDirectory: func(d DirectoryEntries) bool { return d["PG_VERSION"].IsFile },
+		HasFilesOutsideDataDirectory: func(d DirectoryEntries) bool {
+			return d["base"].IsLink || d["pg_wal"].IsLink || d["pg_tblspc"].HasEntries
+		},
+		DataFilePattern: regexp.MustCompile(`^(base|global|pg_(wal|xlog|xact|clog|multixact|commit_ts|twophase|logical|tblspc))/`),
 	},
-	Tool: Tool{Method: ByBaseBackup, Words: "by pg_basebackup", Omits: "backup_manifest", FollowedLogSymlink: "pg_wal",
-		Parts: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"}},
+	Tool: BackupTool{Method: ByBaseBackup, Description: "by pg_basebackup", DiscardedFile: "backup_manifest", FollowedLogSymlink: "pg_wal",
+		RequiredFiles: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"}},
 	Omissions: []Omission{
 		// A server empties its unlogged tables whenever it recovers from its WAL.
-		{Word: "unlogged", Words: "the rows of its unlogged tables"},
-		{Word: "slot", Words: Slots, AppliesOnlyToBackupTool: true},
-		{Word: "wal", Words: "the link to its separate WAL directory", AppliesOnlyToBackupTool: true},
+		{SurveyKeyword: "unlogged", Description: "the rows of its unlogged tables"},
+		{SurveyKeyword: "slot", Description: ReplicationSlotsPhrase, AppliesOnlyToBackupTool: true},
+		{SurveyKeyword: "wal", Description: "the link to its separate WAL directory", AppliesOnlyToBackupTool: true},
 	},
 	SupportsDump: true,
-	DumpMarks:    DumpMarkers{Begin: "-- PostgreSQL database ", End: " dump complete\n"},
+	DumpMarkers:  DumpMarkers{Begin: "-- PostgreSQL database ", End: " dump complete\n"},
 }

@@ -25,12 +25,12 @@ var (
 
 func redisKind(name, title string, forks ...string) Kind {
 	return Kind{
-		Name: name, Title: title, Script: redisScript, IsCache: true, HasMembers: true,
-		Server: Server{Processes: append(forks, name+"-server"), Log: "*.aof", NeedsAddress: true,
+		Name: name, DisplayName: title, Script: redisScript, IsCache: true, SupportsReplication: true,
+		Server: Server{ProcessNames: append(forks, name+"-server"), AppendOnlyLogPattern: "*.aof", NeedsListenAddresses: true,
 			DatalessProcessTitle: regexp.MustCompile(`\[sentinel\]|\s--sentinel\b`)},
 		Snapshot: SnapshotMethod{
 			Login: redisConnectionArguments,
-			Remedy: "A snapshot needs " + name + "-cli in the container, a socket or a port without TLS, " +
+			FailureRemedy: "A snapshot needs " + name + "-cli in the container, a socket or a port without TLS, " +
 				"and the password, as in " + strings.ToUpper(name) +
 				"_PASSWORD_FILE. With appendonly yes it needs none of these",
 		},
@@ -47,5 +47,5 @@ func redisConnectionArguments(c Container) (args, env []string) {
 	for i, password := range candidateRedisPasswords(c) {
 		env = append(env, fmt.Sprintf("RQ_PASSWORD_%d=%s", i+1, password))
 	}
-	return c.Addresses, env
+	return c.ListenAddresses, env
 }

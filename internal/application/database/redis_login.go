@@ -19,7 +19,7 @@ func candidateRedisPasswords(c Container) []string {
 		Container:          c,
 		variables:          map[string]string{},
 		fileContents:       map[string]string{},
-		workingDirectories: []string{".", c.Directory},
+		workingDirectories: []string{".", c.DataDirectory},
 	}
 	for _, variable := range c.Env {
 		name, value, _ := strings.Cut(variable, "=")
@@ -27,7 +27,7 @@ func candidateRedisPasswords(c Container) []string {
 	}
 	s.addPassword(s.variables["REDISCLI_AUTH"])
 	s.scanArguments(c.Command)
-	s.scanArguments(strings.Fields(c.Title))
+	s.scanArguments(strings.Fields(c.ProcessTitle))
 	for _, argument := range c.Command {
 		for _, word := range s.scanScript(argument) {
 			if path.Ext(word) == ".sh" {

@@ -16,10 +16,10 @@ const SQLite = "sqlite"
 var sqliteScript string
 
 var sqlite = Kind{
-	Name: SQLite, Title: "SQLite", Script: sqliteScript,
-	DumpMarks: DumpMarkers{Begin: "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", End: "\nCOMMIT;\n"},
+	Name: SQLite, DisplayName: "SQLite", Script: sqliteScript,
+	DumpMarkers: DumpMarkers{Begin: "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", End: "\nCOMMIT;\n"},
 	IsDataFile: func(name string, head []byte) bool {
-		_, is := SQLitePart(name, head)
+		_, is := IsSQLiteDatabaseOrLog(name, head)
 		return is
 	},
 }
@@ -27,22 +27,22 @@ var sqlite = Kind{
 const (
 	// SQLiteHeader is the text at the start of every SQLite database file. A zero byte follows it.
 	SQLiteHeader = "SQLite format 3"
-	// HeadSize is the number of bytes from the start of a file that are needed to recognise it as a database file.
-	HeadSize = 16
+	// FileHeaderSize is the number of bytes from the start of a file that are needed to recognise it as a database file.
+	FileHeaderSize = 16
 )
 
 var (
 	// SQLiteExtensions are the usual extensions of SQLite database files. They match in upper or lower case.
 	SQLiteExtensions = []string{".db", ".db3", ".sqlite", ".sqlite3"}
-	// SQLiteLogs are the suffixes that SQLite appends to a database's file name to name its logs. A log reveals a
+	// SQLiteLogSuffixes are the suffixes that SQLite appends to a database's file name to name its logs. A log reveals a
 	// database whatever its extension.
-	SQLiteLogs = []string{"-wal", "-journal"}
+	SQLiteLogSuffixes = []string{"-wal", "-journal"}
 )
 
 // MayBeSQLite reports whether the name or path of a regular file suggests a SQLite database, and returns the database's
 // file. That is name itself or, if name is a log, the file that the log belongs to. Use IsSQLite to confirm the guess.
 func MayBeSQLite(name string) (file string, ok bool) {
-	for _, suffix := range SQLiteLogs {
+	for _, suffix := range SQLiteLogSuffixes {
 		if file, ok := strings.CutSuffix(name, suffix); ok {
 			return file, true
 		}
@@ -56,9 +56,9 @@ func MayBeSQLite(name string) (file string, ok bool) {
 // IsSQLite reports whether a file that begins with head is a SQLite database. The first 15 bytes are enough.
 func IsSQLite(head []byte) bool { return bytes.HasPrefix(head, []byte(SQLiteHeader)) }
 
-// SQLitePart reports whether a file that begins with head is a SQLite database, or a SQLite log that may hold changes.
+// IsSQLiteDatabaseOrLog reports whether a file that begins with head is a SQLite database, or a SQLite log that may hold changes.
 // suffix is "-wal" or "-journal" for a log, and "" for the database itself.
-func SQLitePart(name string, head []byte) (suffix string, is bool) {
+func IsSQLiteDatabaseOrLog(name string, head []byte) (suffix string, is bool) {
 	magicBySuffix := map[string]string{"": SQLiteHeader + "\x00", "-wal": "\x37\x7f\x06", "-journal": "\xd9\xd5\x05\xf9"}
 	for suffix, magic := range magicBySuffix {
 		if strings.HasSuffix(name, suffix) && bytes.HasPrefix(head, []byte(magic)) {

@@ -23,9 +23,9 @@ import (
 
 var errSQLiteBusy = errors.New("it is being written to continuously")
 
-// CountSQLite counts up to limit rows in each table of the given SQLite files, whose paths are relative to dir. The
+// CountSQLiteRows counts up to limit rows in each table of the given SQLite files, whose paths are relative to dir. The
 // keys of the result have the form FILE:TABLE.
-func CountSQLite(dir string, files []string, limit int64) (Counts, error) {
+func CountSQLiteRows(dir string, files []string, limit int64) (Counts, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func (f *sqliteFile) readHeader(suffix string) []byte {
 // while a transaction writes to the main file, or if that file is inaccessible.
 func (f *sqliteFile) changeFingerprint() string {
 	info, err := f.root.Stat(f.name)
-	if _, isWriting := SQLitePart("-journal", f.readHeader("-journal")); isWriting || err != nil {
+	if _, isWriting := IsSQLiteDatabaseOrLog("-journal", f.readHeader("-journal")); isWriting || err != nil {
 		return ""
 	}
 	return fmt.Sprintf("%v %d %x %x", info.ModTime(), info.Size(), f.readHeader(""), f.readHeader("-wal"))

@@ -65,13 +65,13 @@ func ReplicatedKind(files []string) string {
 	return ""
 }
 
-// Markers returns the glob patterns of the files by which StoreOf recognises a data store. No pattern contains white
+// StoreMarkerPatterns returns the glob patterns of the files by which StoreDirectoryOfMarker recognises a data store. No pattern contains white
 // space.
-func Markers() []string { return slices.Clone(storeMarkerPatterns) }
+func StoreMarkerPatterns() []string { return slices.Clone(storeMarkerPatterns) }
 
-// StoreOf reports whether a regular file is the marker file of a data store, and returns the store's directory. file
+// StoreDirectoryOfMarker reports whether a regular file is the marker file of a data store, and returns the store's directory. file
 // and dir are relative to the same directory.
-func StoreOf(file string) (dir string, isMarker bool) {
+func StoreDirectoryOfMarker(file string) (dir string, isMarker bool) {
 	dir, marker := matchStoreMarker(file)
 	return dir, marker != ""
 }
@@ -98,6 +98,6 @@ func matchStoreMarker(file string) (dir, pattern string) {
 var housekeepingFilePattern = regexp.MustCompile(`(^|/)\.minio\.sys/` +
 	`(buckets$|(tmp|buckets/([^/]+/)?\.(usage|bloomcycle|background-heal)[^/]*)(/|$))`)
 
-// IsHousekeeping reports whether a path is a file or directory that a data store rewrites by itself, without any
+// IsHousekeepingFile reports whether a path is a file or directory that a data store rewrites by itself, without any
 // client, and does not need after a restore.
-func IsHousekeeping(file string) bool { return housekeepingFilePattern.MatchString(file) }
+func IsHousekeepingFile(file string) bool { return housekeepingFilePattern.MatchString(file) }

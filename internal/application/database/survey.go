@@ -7,10 +7,10 @@ import (
 
 // Omission describes a category of data that a copy of a running server may lack, such as unlogged tables.
 type Omission struct {
-	// Word is the keyword that starts each line about this category in the survey's output.
-	Word string
-	// Words completes the sentence "It is copied without …".
-	Words string
+	// SurveyKeyword is the keyword that starts each line about this category in the survey's output.
+	SurveyKeyword string
+	// Description completes the sentence "It is copied without …".
+	Description string
 	// AppliesOnlyToBackupTool reports that only the kind's backup tool omits the data; a paused copy includes them.
 	AppliesOnlyToBackupTool bool
 }
@@ -50,9 +50,9 @@ func (k Kind) ParseSurvey(output, method string) (s Survey) {
 	s.Role = strings.Join(values["role"], "")
 	for _, o := range k.Omissions {
 		appliesToMethod := !o.AppliesOnlyToBackupTool || method == k.Tool.Method
-		if names := values[o.Word]; names != nil && appliesToMethod {
+		if names := values[o.SurveyKeyword]; names != nil && appliesToMethod {
 			names = slices.DeleteFunc(names, func(name string) bool { return name == "" })
-			s.Lacks = append(s.Lacks, Lack{Words: o.Words, Names: names})
+			s.Lacks = append(s.Lacks, Lack{Words: o.Description, Names: names})
 		}
 	}
 	for _, value := range values["link"] {
@@ -63,9 +63,9 @@ func (k Kind) ParseSurvey(output, method string) (s Survey) {
 	return s
 }
 
-// Words returns a phrase that lists the categories of data that the copy lacks, without the names of objects. It
+// DescribeOmissions returns a phrase that lists the categories of data that the copy lacks, without the names of objects. It
 // returns "" if the copy lacks nothing.
-func (s Survey) Words() string {
+func (s Survey) DescribeOmissions() string {
 	var list []string
 	for _, lack := range s.Lacks {
 		list = append(list, lack.Words)

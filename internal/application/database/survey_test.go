@@ -24,10 +24,10 @@ func TestSurveyWithoutALogin(t *testing.T) {
 		t.Errorf("a plain server has %+v", s)
 	}
 	s := survey("touch base/5/16384_init; mkdir pg_replslot/standby; ln -s '/etc/a b' 'my certs/server.crt'", ByBaseBackup)
-	if s.Words() != "the rows of its unlogged tables and its replication slots" || !slices.Equal(s.Links, []Link{{"./my certs/server.crt", "/etc/a b"}}) {
+	if s.DescribeOmissions() != "the rows of its unlogged tables and its replication slots" || !slices.Equal(s.Links, []Link{{"./my certs/server.crt", "/etc/a b"}}) {
 		t.Errorf("%+v", s)
 	}
-	if s := survey(":", ByPause); s.Words() != "the rows of its unlogged tables" {
-		t.Errorf("a pause lacks %s", s.Words())
+	if s := survey(":", ByPause); s.DescribeOmissions() != "the rows of its unlogged tables" {
+		t.Errorf("a pause lacks %s", s.DescribeOmissions())
 	}
 }

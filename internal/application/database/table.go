@@ -12,27 +12,27 @@ var supportedKinds = []Kind{postgreSQL, mySQL, mariaDB, mongoDB, redis, valkey, 
 type Kind struct {
 	// Name identifies the kind in configurations and manifests, such as "postgresql".
 	Name string
-	// Title names the kind in messages, such as "PostgreSQL".
-	Title string
+	// DisplayName names the kind in messages, such as "PostgreSQL".
+	DisplayName string
 	// Server holds the rules that recognise a running server. It is empty for SQLite, which has no server.
 	Server Server
-	// Saver is the name of a process that a backup only asks to save its data before the files are read. Such a kind
+	// SaverProcess is the name of a process that a backup only asks to save its data before the files are read. Such a kind
 	// has no Server, and a manifest lists it only if saving has failed.
-	Saver string
+	SaverProcess string
 	// IsCache reports that most servers of this kind are meant to start empty, so a server without a volume needs no
 	// warning.
 	IsCache bool
 
-	// HasMembers reports that several servers of this kind may form one replicated database, and that each can be asked
+	// SupportsReplication reports that several servers of this kind may form one replicated database, and that each can be asked
 	// for its Standing.
-	HasMembers bool
+	SupportsReplication bool
 
 	// Script defines the shell functions that run in the database's container. It is appended to common.sh, which lists
 	// the functions.
 	Script string
 	// Tool and Snapshot describe how a running server is copied, and at most one of them is set. If neither is set, the
 	// server is paused while its files are copied.
-	Tool     Tool
+	Tool     BackupTool
 	Snapshot SnapshotMethod
 	// Omissions are the categories of data that a copy may lack. If there are any, Script must define the function
 	// "survey".
@@ -43,9 +43,9 @@ type Kind struct {
 	SupportsDump bool
 	// DumpAlias is the name of another kind that a database block may use for a server of this kind.
 	DumpAlias string
-	// DumpMarks are used to check that a dump from the kind's usual dump program is complete.
-	DumpMarks DumpMarkers
-	// IsDataFile reports whether a file holds the database's data, given its first HeadSize bytes. It is set only for
+	// DumpMarkers are used to check that a dump from the kind's usual dump program is complete.
+	DumpMarkers DumpMarkers
+	// IsDataFile reports whether a file holds the database's data, given its first FileHeaderSize bytes. It is set only for
 	// kinds for which `requeen backup dump` outputs a backed-up file unchanged instead of starting a server.
 	IsDataFile func(name string, head []byte) bool
 }
@@ -57,9 +57,9 @@ type DumpMarkers struct{ Begin, End string }
 // Kinds returns all supported kinds of databases.
 func Kinds() []Kind { return slices.Clone(supportedKinds) }
 
-// Named returns the kind with the given name. It returns the zero Kind for an unknown name, which the backup of a newer
+// KindByName returns the kind with the given name. It returns the zero Kind for an unknown name, which the backup of a newer
 // release may contain.
-func Named(name string) Kind {
+func KindByName(name string) Kind {
 	if at := slices.IndexFunc(supportedKinds, func(k Kind) bool { return k.Name == name }); at >= 0 {
 		return supportedKinds[at]
 	}
@@ -76,16 +76,16 @@ func DumpKinds() (names []string) {
 	return names
 }
 
-// IsDumpedAs reports whether a database block with the given kind name can dump a server of this kind.
-func (k Kind) IsDumpedAs(name string) bool {
+// MatchesDumpKind reports whether a database block with the given kind name can dump a server of this kind.
+func (k Kind) MatchesDumpKind(name string) bool {
 	return name != "" && (name == k.Name || name == k.DumpAlias)
 }
 
 //go:embed common.sh
 var commonScript string
 
-// StatusUntried is the exit status with which a DrillCommand reports that the image lacks a tool that the test needs.
-const StatusUntried = 69
+// ExitStatusMissingTool is the exit status with which a DrillCommand reports that the image lacks a tool that the test needs.
+const ExitStatusMissingTool = 69
 
 // scriptCommand returns the command line that calls a function of the kind's script.
 func (k Kind) scriptCommand(function string, args ...string) []string {

@@ -10,28 +10,28 @@ import (
 // TestEveryKindIsComplete names what a new row or its script lacks.
 func TestEveryKindIsComplete(t *testing.T) {
 	for _, k := range supportedKinds {
-		if k.Name == "" || k.Title == "" || Named(k.Name).Title != k.Title {
+		if k.Name == "" || k.DisplayName == "" || KindByName(k.Name).DisplayName != k.DisplayName {
 			t.Errorf("%q needs a name of its own, and a title", k.Name)
 		}
-		for function, isNeeded := range map[string]bool{"drill": k.Saver == "", "copy": k.Tool.Method != "", "snapshot": k.IsInMemory() || k.Saver != "", "save": k.IsInMemory(),
-			"unblock": k.IsInMemory(), "shut_down": k.IsInMemory(), "survey": k.Omissions != nil, "count": k.Server.Processes != nil, "dump": k.SupportsDump, "restore": k.SupportsDump} {
+		for function, isNeeded := range map[string]bool{"drill": k.SaverProcess == "", "copy": k.Tool.Method != "", "snapshot": k.IsInMemory() || k.SaverProcess != "", "save": k.IsInMemory(),
+			"unblock": k.IsInMemory(), "shut_down": k.IsInMemory(), "survey": k.Omissions != nil, "count": k.Server.ProcessNames != nil, "dump": k.SupportsDump, "restore": k.SupportsDump} {
 			command := k.scriptCommand("type", function)
 			said, err := exec.Command(command[0], command[1:]...).CombinedOutput()
 			if isDefined := err == nil && strings.Contains(string(said), "function"); isDefined != isNeeded {
 				t.Errorf("%s: the row needs %s: %v, and the script says: %.200s", k.Name, function, isNeeded, said)
 			}
 		}
-		if k.Tool.Method != "" && (k.Tool.Words == "" || len(k.Tool.Parts) == 0) {
+		if k.Tool.Method != "" && (k.Tool.Description == "" || len(k.Tool.RequiredFiles) == 0) {
 			t.Errorf("%s: a tool needs Words and Parts", k.Name)
 		}
 		s := k.Server
-		for _, word := range slices.Concat(s.Processes, s.Entries, Markers(), []string{s.Lock, s.Log}) {
+		for _, word := range slices.Concat(s.ProcessNames, s.EntriesToInspect, StoreMarkerPatterns(), []string{s.LockFile, s.AppendOnlyLogPattern}) {
 			if strings.ContainsAny(word, " \t\n;") {
 				t.Errorf("%s: a host would split %q", k.Name, word)
 			}
 		}
-		for _, p := range Probes() {
-			if slices.Contains(s.Processes, p.Process) && (p.Lock != s.Lock || p.Log != s.Log || len(p.Process) > 15) {
+		for _, p := range ProcessProbes() {
+			if slices.Contains(s.ProcessNames, p.Process) && (p.LockFile != s.LockFile || p.AppendOnlyLogPattern != s.AppendOnlyLogPattern || len(p.Process) > 15) {
 				t.Errorf("%s: the name %s is too long, or another kind has it with another Lock or Log", k.Name, p.Process)
 			}
 		}
@@ -49,7 +49,7 @@ func TestFilesByTheirNames(t *testing.T) {
 		"data.ms/tasks/data.mdb": "data.ms", "ldap/data.mdb": "ldap", "mnesia/rabbit@a/msg_stores/vhosts/628W/.vhost": "mnesia/rabbit@a", "q/MANIFEST-000004": "q",
 		"WiredTiger.lock": "", "ibdata1/notes": "", "format.json": "", "snap/db": "", "MANIFEST-1.txt": "", "dump.rdb": "",
 	} {
-		if dir, isMarker := StoreOf(name); dir != want || isMarker != (want != "") {
+		if dir, isMarker := StoreDirectoryOfMarker(name); dir != want || isMarker != (want != "") {
 			t.Errorf("%s marks a store in %q, want %q", name, dir, want)
 		}
 	}
@@ -64,8 +64,8 @@ func TestTheNextMethod(t *testing.T) {
 		{BySnapshot, "same", ByOldSnapshot},
 		{BySnapshot, "next", BySnapshot},
 	} {
-		next := Attempt{Method: c.failed, Containers: []string{c.container}}
-		if method := next.MethodAfter(Attempt{Method: c.failed, Containers: []string{"same"}}); method != c.want {
+		next := CopyAttempt{Method: c.failed, Containers: []string{c.container}}
+		if method := next.FallbackMethod(CopyAttempt{Method: c.failed, Containers: []string{"same"}}); method != c.want {
 			t.Errorf("after %s the %s container is copied by %s, want %s", c.failed, c.container, method, c.want)
 		}
 	}
@@ -77,7 +77,7 @@ func TestHousekeeping(t *testing.T) {
 		"./.minio.sys/buckets/photos/.usage-cache.bin.bkp/xl.meta": true, "./.minio.sys/tmp/.trash/1": true,
 		"./.minio.sys/buckets/photos/.metadata.bin/xl.meta": false, "./.minio.sys/config/iam/users": false, "./photos/tmp/xl.meta": false,
 	} {
-		if IsHousekeeping(file) != want {
+		if IsHousekeepingFile(file) != want {
 			t.Errorf("%s is housekeeping: %v", file, !want)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 // manual does not allow copying its files while it runs.
 type UnsupportedStore struct {
 	Title string
-	// Images are glob patterns for the last path elements of the store's image names, without a tag.
-	Images []string
+	// ImagePatterns are glob patterns for the last path elements of the store's image names, without a tag.
+	ImagePatterns []string
 	// Reason is a clause that explains why a copy of the files is unsafe.
 	Reason string
 	// Remedy is the advice for the user, in complete sentences.
@@ -25,27 +25,27 @@ const (
 )
 
 var unsupportedStores = []UnsupportedStore{
-	{Title: "Elasticsearch", Images: []string{"elasticsearch", "elasticsearch-oss"},
+	{Title: "Elasticsearch", ImagePatterns: []string{"elasticsearch", "elasticsearch-oss"},
 		Reason: noFileCopyReason, Remedy: ownSnapshotsRemedy},
-	{Title: "OpenSearch", Images: []string{"opensearch"}, Reason: noFileCopyReason, Remedy: ownSnapshotsRemedy},
-	{Title: "SQL Server", Images: []string{"mssql/server", "mssql/rhel/server", "mssql-server*", "azure-sql-edge"},
+	{Title: "OpenSearch", ImagePatterns: []string{"opensearch"}, Reason: noFileCopyReason, Remedy: ownSnapshotsRemedy},
+	{Title: "SQL Server", ImagePatterns: []string{"mssql/server", "mssql/rhel/server", "mssql-server*", "azure-sql-edge"},
 		Reason: "its documentation does not support copying its files while it runs",
 		Remedy: "Give the source a block with quiesce, or with a before command that runs BACKUP DATABASE."},
-	{Title: "Dragonfly", Images: []string{"dragonflydb/dragonfly"},
+	{Title: "Dragonfly", ImagePatterns: []string{"dragonflydb/dragonfly"},
 		Reason: "its files contain only its last snapshot, which may be of any age",
 		Remedy: "Give the source a block with quiesce, or with a before command that runs SAVE."},
 }
 
-// UnsupportedOf returns the unsupported data store that an image runs, if any. repository is the image's name without a
+// UnsupportedStoreForImage returns the unsupported data store that an image runs, if any. repository is the image's name without a
 // tag.
-func UnsupportedOf(repository string) (store UnsupportedStore, found bool) {
+func UnsupportedStoreForImage(repository string) (store UnsupportedStore, found bool) {
 	parts := strings.Split(repository, "/")
 	matchesImageName := func(pattern string) bool {
 		matches, _ := path.Match(pattern, path.Join(parts[max(0, len(parts)-1-strings.Count(pattern, "/")):]...))
 		return matches
 	}
 	for _, store := range unsupportedStores {
-		if slices.ContainsFunc(store.Images, matchesImageName) {
+		if slices.ContainsFunc(store.ImagePatterns, matchesImageName) {
 			return store, true
 		}
 	}

@@ -34,9 +34,9 @@ var workingFilesByStore = []struct {
 	{[]string{"master.mdf"}, regexp.MustCompile(`\.ldf$`)},
 }
 
-// WorkingFiles returns patterns for the files that the data stores in a directory read at startup, such as write-ahead
+// WorkingFilePatterns returns patterns for the files that the data stores in a directory read at startup, such as write-ahead
 // logs. The patterns match paths relative to the directory. has reports whether the directory contains an entry.
-func WorkingFiles(has func(name string) bool) (patterns []*regexp.Regexp) {
+func WorkingFilePatterns(has func(name string) bool) (patterns []*regexp.Regexp) {
 	for _, store := range workingFilesByStore {
 		if slices.ContainsFunc(store.signs, has) {
 			patterns = append(patterns, store.paths)
@@ -45,13 +45,13 @@ func WorkingFiles(has func(name string) bool) (patterns []*regexp.Regexp) {
 	return patterns
 }
 
-// SideFiles are the suffixes of the auxiliary files that SQLite and DuckDB keep next to a single-file database.
-var SideFiles = []string{"-wal", "-shm", "-journal", ".wal"}
+// AuxiliaryFileSuffixes are the suffixes of the auxiliary files that SQLite and DuckDB keep next to a single-file database.
+var AuxiliaryFileSuffixes = []string{"-wal", "-shm", "-journal", ".wal"}
 
-// MainFile returns the database file to which an auxiliary file belongs. ok is false if name does not end in one of
-// SideFiles.
-func MainFile(name string) (file string, ok bool) {
-	for _, suffix := range SideFiles {
+// DatabaseOfAuxiliaryFile returns the database file to which an auxiliary file belongs. ok is false if name does not end in one of
+// AuxiliaryFileSuffixes.
+func DatabaseOfAuxiliaryFile(name string) (file string, ok bool) {
+	for _, suffix := range AuxiliaryFileSuffixes {
 		if file, ok := strings.CutSuffix(name, suffix); ok {
 			return file, true
 		}

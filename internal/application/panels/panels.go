@@ -23,16 +23,16 @@ type Panel struct {
 	// RecordFile and RecordService locate the panel's record of its applications: in a file on the host, or in the data
 	// of another service. If both are "", the record is in the data of the panel itself.
 	RecordFile, RecordService string
-	// NewAddress is the instruction to print when the panel is restored on another host.
-	NewAddress string
-	// Redeploy names the action in the panel that would undo a rollback by deploying the newer version again.
-	Redeploy string
-	// Revert is the instruction that keeps the panel from undoing a rollback.
-	Revert string
-	// Deleted describes how the panel treats a restored application that is missing from the panel's record.
-	Deleted string
-	// Reload is the end of a sentence that tells the user what to do after the panel's record has been restored.
-	Reload string
+	// NewAddressInstruction is the instruction to print when the panel is restored on another host.
+	NewAddressInstruction string
+	// RedeployAction names the action in the panel that would undo a rollback by deploying the newer version again.
+	RedeployAction string
+	// RevertInstruction is the instruction that keeps the panel from undoing a rollback.
+	RevertInstruction string
+	// DeletedApplicationNote describes how the panel treats a restored application that is missing from the panel's record.
+	DeletedApplicationNote string
+	// ReloadInstruction is the end of a sentence that tells the user what to do after the panel's record has been restored.
+	ReloadInstruction string
 
 	// serviceName is the name of the service that runs the panel.
 	serviceName string
@@ -54,44 +54,44 @@ type Panel struct {
 	redefinesOwnServices bool
 }
 
-// Table lists the deployment panels that requeen recognises.
-var Table = []Panel{{
+// Known lists the deployment panels that requeen recognises.
+var Known = []Panel{{
 	Name: "CapRover", redefinesOwnServices: true, serviceName: "captain-captain",
 	supportServices:     []string{"captain-nginx", "captain-certbot", "captain-registry"},
 	applicationNetwork:  "captain-overlay-network",
 	imageVersionPattern: regexp.MustCompile(`(?:^|/)img-captain-[^/:]+:(\d+)$`),
 	serviceNamePrefix:   "srv-captain--", // Only apps that were created before CapRover 1.15 have the prefix.
 	RecordFile:          "/captain/data/config-captain.json",
-	Redeploy:            "Saving an app in CapRover",
-	Revert: "Before you save anything in CapRover, revert the app in its Version History, unless this " +
+	RedeployAction:      "Saving an app in CapRover",
+	RevertInstruction: "Before you save anything in CapRover, revert the app in its Version History, unless this " +
 		"version is already the current one",
-	Deleted: "An app that was deleted in CapRover is not listed, and its site answers 404. Don't create it again: " +
+	DeletedApplicationNote: "An app that was deleted in CapRover is not listed, and its site answers 404. Don't create it again: " +
 		"that replaces the restored service.",
-	Reload: ", then save the app in CapRover",
+	ReloadInstruction: ", then save the app in CapRover",
 }, {
 	Name: "Dokploy", serviceName: "dokploy",
 	supportServices:    []string{"dokploy-postgres", "dokploy-redis", "dokploy-traefik"},
 	applicationNetwork: "dokploy-network", projectsDirectory: "/etc/dokploy/compose",
-	RecordService: "dokploy-postgres",
-	NewAddress:    `If the address has changed, correct "Server IP" in its settings, or generated domains point to the old host.`,
-	Redeploy:      "Reload or the next deployment, even an automatic one after a push,",
-	Revert:        "Before that, revert the commit, variables, file mounts and Compose file in Dokploy",
-	Deleted:       "An application that was deleted in Dokploy is not listed. Creating it again gives it another name.",
+	RecordService:          "dokploy-postgres",
+	NewAddressInstruction:  `If the address has changed, correct "Server IP" in its settings, or generated domains point to the old host.`,
+	RedeployAction:         "Reload or the next deployment, even an automatic one after a push,",
+	RevertInstruction:      "Before that, revert the commit, variables, file mounts and Compose file in Dokploy",
+	DeletedApplicationNote: "An application that was deleted in Dokploy is not listed. Creating it again gives it another name.",
 }, {
 	Name: "Portainer", imageSuffixes: []string{"/portainer", "/portainer-ce", "/portainer-ee"},
 	projectsDirectory: "/data/compose",
-	Redeploy:          "Updating a stack in Portainer, even automatically from Git,",
-	Revert:            "Before Portainer updates the stack, correct its file in the editor or in Git",
-	Deleted: "A stack that was deleted in Portainer runs, but Portainer has only limited control of it, and refuses " +
+	RedeployAction:    "Updating a stack in Portainer, even automatically from Git,",
+	RevertInstruction: "Before Portainer updates the stack, correct its file in the editor or in Git",
+	DeletedApplicationNote: "A stack that was deleted in Portainer runs, but Portainer has only limited control of it, and refuses " +
 		"to create a new stack with that name.",
 }}
 
-// Databases maps a panel's service to the database services that the panel connects to by hard-coded names.
-var Databases = map[string][]string{"dokploy": {"dokploy-postgres", "dokploy-redis"}}
+// DatabaseServicesByPanel maps a panel's service to the database services that the panel connects to by hard-coded names.
+var DatabaseServicesByPanel = map[string][]string{"dokploy": {"dokploy-postgres", "dokploy-redis"}}
 
-// IsSelfManaged reports whether a service is part of a panel that may redefine its own services whenever it starts.
-func IsSelfManaged(service string) bool {
-	return slices.ContainsFunc(Table, func(p Panel) bool {
+// IsRedefinedByPanel reports whether a service is part of a panel that may redefine its own services whenever it starts.
+func IsRedefinedByPanel(service string) bool {
+	return slices.ContainsFunc(Known, func(p Panel) bool {
 		return p.redefinesOwnServices && (service == p.serviceName || slices.Contains(p.supportServices, service))
 	})
 }
@@ -103,19 +103,19 @@ type Workload struct {
 	Needs []string
 	// ProjectDirectory is its Compose project's directory, or "" if unknown.
 	ProjectDirectory string
-	// Changes names the settings that a restore changes, never their values.
-	Changes []string
+	// ChangedSettings names the settings that a restore changes, never their values.
+	ChangedSettings []string
 	// ChangesImage reports that the restore gives the workload another image.
 	ChangesImage bool
 	// KeepsTag reports that the restored image has the same tag as the current one.
 	KeepsTag bool
 }
 
-// IsGrouped reports whether the workload is in a stack or a Compose project.
-func (w Workload) IsGrouped() bool { return w.Name != w.Application }
+// IsInStackOrProject reports whether the workload is in a stack or a Compose project.
+func (w Workload) IsInStackOrProject() bool { return w.Name != w.Application }
 
-// Is reports whether a workload runs the panel itself.
-func (p Panel) Is(w Workload) bool {
+// IsPanelWorkload reports whether a workload runs the panel itself.
+func (p Panel) IsPanelWorkload(w Workload) bool {
 	hasImageSuffix := func(suffix string) bool { return strings.HasSuffix(state.ImageRepository(w.Image), suffix) }
 	return w.Name == p.serviceName || slices.ContainsFunc(p.imageSuffixes, hasImageSuffix)
 }
@@ -123,9 +123,9 @@ func (p Panel) Is(w Workload) bool {
 // MayManage reports whether a workload looks as if the panel deployed it. Only the panel's own record could confirm
 // that.
 func (p Panel) MayManage(w Workload) bool {
-	if w.IsGrouped() {
+	if w.IsInStackOrProject() {
 		return p.projectsDirectory != "" &&
-			(w.ProjectDirectory == "" || state.Within(w.ProjectDirectory, p.projectsDirectory))
+			(w.ProjectDirectory == "" || state.IsPathWithin(w.ProjectDirectory, p.projectsDirectory))
 	}
 	return slices.Contains(w.Needs, "network."+p.applicationNetwork) && !slices.Contains(p.supportServices, w.Name)
 }
@@ -135,9 +135,9 @@ func (p Panel) ApplicationName(w Workload) string {
 	return strings.TrimPrefix(w.Application, p.serviceNamePrefix)
 }
 
-// Release describes, in the panel's terms, the version to which a restore changes a workload. It returns "" if there is
+// DescribeRestoredVersion describes, in the panel's terms, the version to which a restore changes a workload. It returns "" if there is
 // nothing to report. at is the time of the backup.
-func (p Panel) Release(w Workload, at time.Time) string {
+func (p Panel) DescribeRestoredVersion(w Workload, at time.Time) string {
 	image, _, _ := strings.Cut(w.Image, "@")
 	text := ""
 	switch {
@@ -147,11 +147,11 @@ func (p Panel) Release(w Workload, at time.Time) string {
 		text = " with the last build before " + words.Time(at)
 	case w.ChangesImage:
 		text = " with the image " + image
-	case len(w.Changes) == 0:
+	case len(w.ChangedSettings) == 0:
 		return ""
 	}
-	if len(w.Changes) > 0 {
-		text += " (revert " + words.Few(w.Changes, 8) + ")"
+	if len(w.ChangedSettings) > 0 {
+		text += " (revert " + words.Few(w.ChangedSettings, 8) + ")"
 	}
 	return strings.TrimPrefix(w.Name, p.serviceNamePrefix) + text
 }

@@ -13,8 +13,8 @@ var applicationPathFormats = []string{
 	"/etc/dokploy/applications/%s", "/etc/dokploy/compose/%s", "/etc/dokploy/traefik/dynamic/%s.yml",
 }
 
-// PathsOf returns the host directories and files that a panel may keep for an application.
-func PathsOf(application string) (paths []string) {
+// ApplicationPaths returns the host directories and files that a panel may keep for an application.
+func ApplicationPaths(application string) (paths []string) {
 	for _, format := range applicationPathFormats {
 		paths = append(paths, fmt.Sprintf(format, application))
 	}
@@ -23,5 +23,5 @@ func PathsOf(application string) (paths []string) {
 
 // HasApplicationPathsIn reports whether a panel may keep per-application files somewhere below a host directory.
 func HasApplicationPathsIn(dir string) bool {
-	return slices.ContainsFunc(applicationPathFormats, func(format string) bool { return state.Within(format, dir) })
+	return slices.ContainsFunc(applicationPathFormats, func(format string) bool { return state.IsPathWithin(format, dir) })
 }

@@ -38,9 +38,9 @@ func MissingMiddlewares(route, current []byte) (names []string) {
 	return names
 }
 
-// WithMiddlewares returns the current shared middlewares file with the named middlewares added from an old version of
+// MergeMiddlewares returns the current shared middlewares file with the named middlewares added from an old version of
 // the file. All current entries stay as they are.
-func WithMiddlewares(current, old []byte, names []string) ([]byte, error) {
+func MergeMiddlewares(current, old []byte, names []string) ([]byte, error) {
 	from, to := dynamicConfig{}, dynamicConfig{}
 	if yaml.Unmarshal(old, &from) != nil || yaml.Unmarshal(current, &to) != nil {
 		// The parser's error is not returned, because it could quote a password.

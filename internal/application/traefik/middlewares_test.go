@@ -13,7 +13,7 @@ func TestOnlyMissingMiddlewaresComeBack(t *testing.T) {
 		"http:": "http: middlewares: https: {v: old} shop: {v: old}",
 		old:     old,
 	} {
-		got, err := WithMiddlewares([]byte(current), []byte(old), MissingMiddlewares([]byte(route), []byte(current)))
+		got, err := MergeMiddlewares([]byte(current), []byte(old), MissingMiddlewares([]byte(route), []byte(current)))
 		if err != nil || strings.Join(strings.Fields(string(got)), " ") != want {
 			t.Errorf("%s becomes %s (%v), want %s", current, got, err, want)
 		}

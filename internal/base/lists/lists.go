@@ -46,8 +46,8 @@ func Find[T any](list []T, match func(T) bool) (found T) {
 	return found
 }
 
-// Pointer returns a pointer to the first element of list that matches, or nil if none does.
-func Pointer[T any](list []T, match func(*T) bool) *T {
+// FindPointer returns a pointer to the first element of list that matches, or nil if none does.
+func FindPointer[T any](list []T, match func(*T) bool) *T {
 	for i := range list {
 		if match(&list[i]) {
 			return &list[i]

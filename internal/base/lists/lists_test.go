@@ -30,7 +30,7 @@ func TestInputStays(t *testing.T) {
 
 func TestPointerIsIntoTheList(t *testing.T) {
 	list := []int{1, 2, 4}
-	if Pointer(list, func(n *int) bool { return isEven(*n) }) != &list[1] {
+	if FindPointer(list, func(n *int) bool { return isEven(*n) }) != &list[1] {
 		t.Error("not the address of the first match")
 	}
 }

@@ -5,30 +5,30 @@ package parallel
 
 import "golang.org/x/sync/errgroup"
 
-// All is the value of limit that lets all calls run at once.
-const All = -1
+// Unlimited is the value of limit that lets all calls run at once.
+const Unlimited = -1
 
 // Each calls f for each item, at most limit at a time, and waits for all calls to return.
 func Each[T any](list []T, limit int, f func(T)) {
-	Indexes(len(list), limit, func(i int) { f(list[i]) })
+	EachIndex(len(list), limit, func(i int) { f(list[i]) })
 }
 
 // Map calls f for each item, at most limit at a time, and returns the results in the items' order.
 func Map[T, U any](list []T, limit int, f func(T) U) []U {
 	results := make([]U, len(list))
-	Indexes(len(list), limit, func(i int) { results[i] = f(list[i]) })
+	EachIndex(len(list), limit, func(i int) { results[i] = f(list[i]) })
 	return results
 }
 
-// Try is like Map for a function that can fail. It returns one result and one error, which may be nil, for each item.
-func Try[T, U any](list []T, limit int, f func(T) (U, error)) ([]U, []error) {
+// MapWithErrors is like Map for a function that can fail. It returns one result and one error, which may be nil, for each item.
+func MapWithErrors[T, U any](list []T, limit int, f func(T) (U, error)) ([]U, []error) {
 	results, errs := make([]U, len(list)), make([]error, len(list))
-	Indexes(len(list), limit, func(i int) { results[i], errs[i] = f(list[i]) })
+	EachIndex(len(list), limit, func(i int) { results[i], errs[i] = f(list[i]) })
 	return results, errs
 }
 
-// Indexes calls f for each number from 0 to count-1, at most limit at a time, and waits for all calls to return.
-func Indexes(count, limit int, f func(int)) {
+// EachIndex calls f for each number from 0 to count-1, at most limit at a time, and waits for all calls to return.
+func EachIndex(count, limit int, f func(int)) {
 	var calls errgroup.Group
 	calls.SetLimit(limit)
 	for i := range count {

@@ -10,10 +10,10 @@ import (
 
 func TestTryKeepsLimitAndOrderAfterAFailure(t *testing.T) {
 	seconds := []time.Duration{4, 1, 2, 3}
-	for limit, want := range map[int][]time.Duration{1: {0, 4, 5, 7}, 2: {0, 0, 1, 3}, All: {0, 0, 0, 0}} {
+	for limit, want := range map[int][]time.Duration{1: {0, 4, 5, 7}, 2: {0, 0, 1, 3}, Unlimited: {0, 0, 0, 0}} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			starts, errs := Try(seconds, limit, func(n time.Duration) (start time.Duration, err error) {
+			starts, errs := MapWithErrors(seconds, limit, func(n time.Duration) (start time.Duration, err error) {
 				start = time.Since(began) / time.Second
 				if time.Sleep(n * time.Second); n == 1 {
 					err = io.EOF

@@ -5,15 +5,15 @@ import (
 	"sync"
 )
 
-// gcOverride tracks the active calls of LimitGarbage, and the GC percentage to restore after the last one.
+// gcOverride tracks the active calls of LowerGCPercent, and the GC percentage to restore after the last one.
 var gcOverride struct {
 	sync.Mutex
 	count, formerPercent int
 }
 
-// LimitGarbage makes the garbage collector run more often until done is called. Use it while large buffers are
+// LowerGCPercent makes the garbage collector run more often until done is called. Use it while large buffers are
 // allocated, because by default the collector allows as much garbage as there is live memory.
-func LimitGarbage() (done func()) {
+func LowerGCPercent() (done func()) {
 	const percent = 15
 	gcOverride.Lock()
 	defer gcOverride.Unlock()

@@ -9,9 +9,9 @@ import (
 // These constants are values for SetOOMScore. When memory runs out, Linux kills the process with the highest score
 // first. Child processes inherit the score.
 const (
-	OOMNormal = 0    // the default, for hooks, which may send an alarm or start an application
-	OOMRun    = 900  // a scheduled run, which should survive to report that its worker was killed
-	OOMWorker = 1000 // a worker such as restic, which is killed first
+	OOMScoreNormal       = 0    // the default, for hooks, which may send an alarm or start an application
+	OOMScoreScheduledRun = 900  // a scheduled run, which should survive to report that its worker was killed
+	OOMScoreWorker       = 1000 // a worker such as restic, which is killed first
 )
 
 // SetOOMScore sets a process's oom_score_adj, and returns a function that restores the previous value. It does nothing

@@ -9,9 +9,9 @@ import (
 	"unicode/utf16"
 )
 
-// Plain returns the text as UTF-8 without a byte order mark. It converts UTF-16, which some Windows editors and shells
+// ToUTF8 returns the text as UTF-8 without a byte order mark. It converts UTF-16, which some Windows editors and shells
 // write.
-func Plain(data []byte) []byte {
+func ToUTF8(data []byte) []byte {
 	order, isUTF16 := detectUTF16(data)
 	if !isUTF16 {
 		return bytes.TrimPrefix(data, []byte("\xef\xbb\xbf"))
@@ -38,8 +38,8 @@ func detectUTF16(data []byte) (binary.ByteOrder, bool) {
 	return nil, false
 }
 
-// Lines returns the text as UTF-8 without a byte order mark, and with each \r\n converted to \n. Programs on a host
+// ToUTF8WithUnixNewlines returns the text as UTF-8 without a byte order mark, and with each \r\n converted to \n. Programs on a host
 // would take a \r as part of a line's last word.
-func Lines(data []byte) []byte {
-	return bytes.ReplaceAll(Plain(data), []byte("\r\n"), []byte("\n"))
+func ToUTF8WithUnixNewlines(data []byte) []byte {
+	return bytes.ReplaceAll(ToUTF8(data), []byte("\r\n"), []byte("\n"))
 }

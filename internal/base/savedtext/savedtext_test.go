@@ -26,12 +26,12 @@ func TestLines(t *testing.T) {
 		"UTF-16 without a mark":    wide(binary.LittleEndian, windows),
 		"big end first without it": wide(binary.BigEndian, windows),
 	} {
-		if got := string(Lines([]byte(saved))); got != want {
+		if got := string(ToUTF8WithUnixNewlines([]byte(saved))); got != want {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
 	for _, as := range []string{"", "a", "\xff", "caf\xe9\n", "\xff\xfea"} { // an odd number of bytes is no UTF-16
-		if got := string(Plain([]byte(as))); got != as {
+		if got := string(ToUTF8([]byte(as))); got != as {
 			t.Errorf("%q was changed to %q", as, got)
 		}
 	}

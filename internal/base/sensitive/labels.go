@@ -12,34 +12,34 @@ import (
 // Mask is the placeholder that is shown instead of a secret value.
 const Mask = "(sensitive)"
 
-// Label returns a label's value for display: Mask if the label looks secret, and otherwise the value itself.
-func Label(key, value string) string {
-	if IsLabel(key, value) {
+// MaskLabel returns a label's value for display: Mask if the label looks secret, and otherwise the value itself.
+func MaskLabel(key, value string) string {
+	if IsSecretLabel(key, value) {
 		return Mask
 	}
 	return value
 }
 
-// Labels returns a copy of labels in which the values that look secret are replaced by Mask.
-func Labels(labels map[string]string) map[string]string {
+// MaskLabels returns a copy of labels in which the values that look secret are replaced by Mask.
+func MaskLabels(labels map[string]string) map[string]string {
 	shown := maps.Clone(labels)
 	for key, value := range shown {
-		shown[key] = Label(key, value)
+		shown[key] = MaskLabel(key, value)
 	}
 	return shown
 }
 
-// IsLabel reports whether a label appears to hold a password or a key, judging by its value or its name. An empty value
+// IsSecretLabel reports whether a label appears to hold a password or a key, judging by its value or its name. An empty value
 // is never secret.
-func IsLabel(key, value string) bool {
+func IsSecretLabel(key, value string) bool {
 	if value == "" {
 		return false
 	}
-	return IsValue(value) || isSecretName(key)
+	return IsSecretValue(value) || isSecretName(key)
 }
 
-// IsValue reports whether a value looks like a secret or contains one, regardless of its label's name.
-func IsValue(value string) bool {
+// IsSecretValue reports whether a value looks like a secret or contains one, regardless of its label's name.
+func IsSecretValue(value string) bool {
 	if value == "" {
 		return false
 	}

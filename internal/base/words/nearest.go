@@ -11,21 +11,21 @@ import (
 // DidYouMean returns the remedy for an unknown name. If a known name is similar, the remedy suggests it before the
 // advice in otherwise; if not, the remedy is just otherwise.
 func DidYouMean(name string, known []string, otherwise string) string {
-	meant := Nearest(name, known)
+	meant := NearestName(name, known)
 	if meant == "" {
 		return otherwise
 	}
 	return "Did you mean " + Argument(meant) + "? If not, " + strings.ToLower(otherwise[:1]) + otherwise[1:]
 }
 
-// OneOf returns the remedy for an unknown name: a suggestion of a similar known name, if any, and a list of the known
+// SuggestOneOf returns the remedy for an unknown name: a suggestion of a similar known name, if any, and a list of the known
 // names.
-func OneOf(name string, known []string) string {
+func SuggestOneOf(name string, known []string) string {
 	return DidYouMean(name, known, "use one of "+Choices(known))
 }
 
-// Nearest returns the known name that is most similar to a mistyped one, or "" if none is similar.
-func Nearest(name string, known []string) (nearest string) {
+// NearestName returns the known name that is most similar to a mistyped one, or "" if none is similar.
+func NearestName(name string, known []string) (nearest string) {
 	var leastCost, leastEdits int
 	for _, other := range known {
 		cost, isNear := nameDistance(strings.ToLower(name), strings.ToLower(other))

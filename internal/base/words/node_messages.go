@@ -8,21 +8,21 @@ import (
 	"unicode/utf8"
 )
 
-// OfNode is a message together with the name of the node that it is about.
-type OfNode struct{ Node, Text string }
+// NodeMessage is a message together with the name of the node that it is about.
+type NodeMessage struct{ Node, Text string }
 
-// Once merges the messages that differ only in their node's name and address. It returns the first message of each
+// MergeNodeMessages merges the messages that differ only in their node's name and address. It returns the first message of each
 // group, followed by a sentence that lists the group's other nodes.
-func Once(list []OfNode) []string {
+func MergeNodeMessages(list []NodeMessage) []string {
 	var texts []string
-	for _, group := range Alike(list, func(t OfNode) string { return AnyNode(t.Text, t.Node) }) {
-		texts = append(texts, AlsoTrue(group[0].Text, Others(group, func(t OfNode) string { return t.Node })))
+	for _, group := range GroupBy(list, func(t NodeMessage) string { return MaskNodeInMessage(t.Text, t.Node) }) {
+		texts = append(texts, AppendAlsoTrueFor(group[0].Text, OtherNodeNames(group, func(t NodeMessage) string { return t.Node })))
 	}
 	return texts
 }
 
-// Alike groups the items by their key. Groups are ordered by their first item, and items keep their order.
-func Alike[T any](list []T, key func(T) string) [][]T {
+// GroupBy groups the items by their key. Groups are ordered by their first item, and items keep their order.
+func GroupBy[T any](list []T, key func(T) string) [][]T {
 	var groups [][]T
 	indexByKey := map[string]int{}
 	for _, item := range list {
@@ -38,9 +38,9 @@ func Alike[T any](list []T, key func(T) string) [][]T {
 	return groups
 }
 
-// Others returns the distinct node names of a group's items, except that of the first item. The group must not be
+// OtherNodeNames returns the distinct node names of a group's items, except that of the first item. The group must not be
 // empty.
-func Others[T any](group []T, node func(T) string) []string {
+func OtherNodeNames[T any](group []T, node func(T) string) []string {
 	var names []string
 	for _, item := range group[1:] {
 		if name := node(item); name != node(group[0]) && !slices.Contains(names, name) {
@@ -54,9 +54,9 @@ func Others[T any](group []T, node func(T) string) []string {
 // that address. Any other address in a message is part of its content.
 var nodeAddressPattern = regexp.MustCompile(`(?:@|connect to host |declared with )([\w.-]*\w)`)
 
-// AnyNode returns a message with the node's name and address replaced by placeholders, so that messages about different
+// MaskNodeInMessage returns a message with the node's name and address replaced by placeholders, so that messages about different
 // nodes can be compared.
-func AnyNode(text, node string) string {
+func MaskNodeInMessage(text, node string) string {
 	if node == "" {
 		return text
 	}
@@ -77,8 +77,8 @@ func maskName(text, name string) string {
 		}
 		b.WriteString(text[from : from+at])
 		from += at + len(name)
-		isPartOfLongerName := OfName(utf8.DecodeLastRuneInString(text[:from-len(name)])) ||
-			OfName(utf8.DecodeRuneInString(text[from:]))
+		isPartOfLongerName := IsNameRune(utf8.DecodeLastRuneInString(text[:from-len(name)])) ||
+			IsNameRune(utf8.DecodeRuneInString(text[from:]))
 		if isPartOfLongerName {
 			b.WriteString(name)
 		} else {
@@ -87,17 +87,17 @@ func maskName(text, name string) string {
 	}
 }
 
-// AlsoTrue appends "The same is true for …" with the given node names to a message. Without names, it returns the
+// AppendAlsoTrueFor appends "The same is true for …" with the given node names to a message. Without names, it returns the
 // message unchanged.
-func AlsoTrue(text string, also []string) string {
+func AppendAlsoTrueFor(text string, also []string) string {
 	if len(also) == 0 {
 		return text
 	}
 	return Sentence(text) + " The same is true for " + List(also) + "."
 }
 
-// OfName reports whether a rune can be part of a name: a letter, a digit, a hyphen or an underscore. The unused
+// IsNameRune reports whether a rune can be part of a name: a letter, a digit, a hyphen or an underscore. The unused
 // parameter lets callers pass the results of utf8.DecodeRuneInString directly.
-func OfName(r rune, _ int) bool {
+func IsNameRune(r rune, _ int) bool {
 	return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_'
 }

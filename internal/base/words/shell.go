@@ -8,8 +8,8 @@ import (
 // shellVariablePattern matches a path element that is a shell variable, such as $HOME or ${HOME}.
 var shellVariablePattern = regexp.MustCompile(`(?:^|/)(\$[A-Za-z_]\w*|\$\{\w+\})(?:/|$)`)
 
-// Unexpanded returns the part of a path that a shell would have expanded, such as ~ or $HOME, or "" if there is none.
-func Unexpanded(path string) string {
+// UnexpandedShellSyntax returns the part of a path that a shell would have expanded, such as ~ or $HOME, or "" if there is none.
+func UnexpandedShellSyntax(path string) string {
 	if strings.HasPrefix(path, "~") {
 		return "~"
 	}

@@ -7,7 +7,7 @@ func TestUnexpanded(t *testing.T) {
 		"~": "~", "~/man": "~", "~ops/man": "~", "$HOME": "$HOME", "$HOME/man": "$HOME", "${HOME}/man": "${HOME}", "/srv/$USER/man": "$USER",
 		"": "", "man": "", "./~": "", "a~": "", "$": "", "$1": "", "US$": "", "/mnt/$RECYCLE.BIN/x": "", "a$HOME": "",
 	} {
-		if have := Unexpanded(path); have != want {
+		if have := UnexpandedShellSyntax(path); have != want {
 			t.Errorf("%q: %q, want %q", path, have, want)
 		}
 	}

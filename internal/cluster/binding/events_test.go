@@ -36,7 +36,7 @@ func TestNothingChangesWithoutEvidence(t *testing.T) {
 		if events := DeriveEvents(b, o); len(events) > 0 {
 			t.Errorf("%s: hosts that were not observed cause %+v", role, events)
 		}
-		if v := b.Verdict(o); len(v.Faulty) != 1 || role.IsConflict() != (len(v.Left) == 1) {
+		if v := b.Verdict(o); len(v.FaultyDirectories) != 1 || role.IsConflict() != (len(v.ConflictingCopies) == 1) {
 			t.Errorf("%s: the verdict is %+v", role, v)
 		}
 	}
@@ -104,7 +104,7 @@ func TestEveryTaskNeedsAShareThatHasReplacedItsHome(t *testing.T) {
 	bare := running(w2, newDirectory)
 	bare.BackedUpFiles = state.Absent
 	o := Observation{Nodes: []Node{mounted, bare}}
-	want := Verdict{Faulty: []state.HomeDirectory{{Node: "w2", Fault: state.DirectoryNotMounted}}}
+	want := Verdict{FaultyDirectories: []state.HomeDirectory{{Node: "w2", Fault: state.DirectoryNotMounted}}}
 	if diff := cmp.Diff(want, after(atHome(), o).Verdict(o), cmpopts.EquateEmpty()); diff != "" {
 		t.Error(diff)
 	}

@@ -36,7 +36,7 @@ func (b Binding) Record(v Verdict) state.DataHome {
 	for _, c := range b.Copies {
 		d := state.HomeDirectory{Node: c.Host.Name, Identity: c.Directory, Fault: c.Fault}
 		if c.Role == Home {
-			d.Fault = lists.Find(v.Faulty, func(o state.HomeDirectory) bool { return o.Node == d.Node }).Fault
+			d.Fault = lists.Find(v.FaultyDirectories, func(o state.HomeDirectory) bool { return o.Node == d.Node }).Fault
 		}
 		if d != (state.HomeDirectory{Node: d.Node}) {
 			h.Directories = append(h.Directories, d)

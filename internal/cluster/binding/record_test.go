@@ -57,7 +57,7 @@ func TestRecordsOfOlderReleases(t *testing.T) {
 			if diff := cmp.Diff(c.want, rolesOf(b)); diff != "" {
 				t.Error(diff)
 			}
-			stored := b.Record(Verdict{Faulty: record.Faults()})
+			stored := b.Record(Verdict{FaultyDirectories: record.Faults()})
 			if diff := cmp.Diff(record.Hosts, stored.Hosts) + cmp.Diff(record.Directories, stored.Directories); diff != "" {
 				t.Errorf("an older release would find other homes: %s", diff)
 			}

@@ -11,31 +11,31 @@ import (
 // Verdict describes whether a service runs on its current data. It does if it lists no misplaced hosts, conflicting
 // copies or faulty directories.
 type Verdict struct {
-	// Away are the hosts that have a task of the service, but are not a home of its data.
-	Away []state.HomeHost
-	// Left are the conflicting copies that have no task. They may have writes that the service's current copy lacks.
-	Left []Copy
-	// Faulty are the homes whose directory is not the service's data, or could not be checked.
-	Faulty []state.HomeDirectory
-	// StartOn are the hosts on which a new task should start. It is empty for a share, which any host may mount.
-	StartOn []state.HomeHost
-	// StartsAway reports that the start hosts are not homes: the service stays on the copy that it last used until
+	// MisplacedHosts are the hosts that have a task of the service, but are not a home of its data.
+	MisplacedHosts []state.HomeHost
+	// ConflictingCopies are the conflicting copies that have no task. They may have writes that the service's current copy lacks.
+	ConflictingCopies []Copy
+	// FaultyDirectories are the homes whose directory is not the service's data, or could not be checked.
+	FaultyDirectories []state.HomeDirectory
+	// StartHosts are the hosts on which a new task should start. It is empty for a share, which any host may mount.
+	StartHosts []state.HomeHost
+	// StartsOutsideHome reports that the start hosts are not homes: the service stays on the copy that it last used until
 	// an operator chooses one.
-	StartsAway bool
+	StartsOutsideHome bool
 }
 
 // NeedsApproval reports whether a conflict would stay open if the service were moved back to its home.
 func (v Verdict) NeedsApproval() bool {
-	return slices.ContainsFunc(v.Left, func(c Copy) bool { return !c.Role.isLastUsedCopy() })
+	return slices.ContainsFunc(v.ConflictingCopies, func(c Copy) bool { return !c.Role.isLastUsedCopy() })
 }
 
 // MayBeMirrored reports whether the only conflicts are changes that another program may have made.
 func (v Verdict) MayBeMirrored() bool {
-	return len(v.Left) > 0 && !slices.ContainsFunc(v.Left, func(c Copy) bool { return c.Role != Unexplained })
+	return len(v.ConflictingCopies) > 0 && !slices.ContainsFunc(v.ConflictingCopies, func(c Copy) bool { return c.Role != Unexplained })
 }
 
-// LeftHosts returns the hosts of the conflicting copies that have no task.
-func (v Verdict) LeftHosts() []state.HomeHost { return hostsOf(v.Left) }
+// ConflictingHosts returns the hosts of the conflicting copies that have no task.
+func (v Verdict) ConflictingHosts() []state.HomeHost { return hostsOf(v.ConflictingCopies) }
 
 // Verdict returns what is wrong with the service's data, and where the service should start. The events of the
 // observation must have been applied to the binding.
@@ -43,22 +43,22 @@ func (b Binding) Verdict(o Observation) (v Verdict) {
 	homes := b.homeCopies()
 	for _, n := range o.Nodes {
 		if n.HasAssignedTask && len(homes) > 0 && !b.CopyOn(n.Host).Role.IsHome() {
-			v.Away = append(v.Away, n.Host)
+			v.MisplacedHosts = append(v.MisplacedHosts, n.Host)
 		}
 	}
-	v.Left = lists.Filter(b.conflictingCopies(), func(c Copy) bool { return !o.node(c.Host).HasAssignedTask })
+	v.ConflictingCopies = lists.Filter(b.conflictingCopies(), func(c Copy) bool { return !o.node(c.Host).HasAssignedTask })
 	for _, c := range homes {
 		if fault := b.homeDirectoryFault(c, o.node(c.Host)); fault != "" {
-			v.Faulty = append(v.Faulty, state.HomeDirectory{Node: c.Host.Name, Identity: c.Directory, Fault: fault})
+			v.FaultyDirectories = append(v.FaultyDirectories, state.HomeDirectory{Node: c.Host.Name, Identity: c.Directory, Fault: fault})
 		}
 	}
-	v.StartOn = v.Away
+	v.StartHosts = v.MisplacedHosts
 	if !o.Service.HasPlacedTask && !o.Service.IsRemoved && !v.NeedsApproval() {
-		v.StartOn = v.LeftHosts()
+		v.StartHosts = v.ConflictingHosts()
 	}
-	v.StartsAway = len(v.StartOn) > 0
-	if !v.StartsAway && !b.IsShare() {
-		v.StartOn = hostsOf(homes)
+	v.StartsOutsideHome = len(v.StartHosts) > 0
+	if !v.StartsOutsideHome && !b.IsShare() {
+		v.StartHosts = hostsOf(homes)
 	}
 	return v
 }
@@ -74,7 +74,7 @@ func (b Binding) homeDirectoryFault(c Copy, n Node) state.DirectoryFault {
 	case n.Directory == nil, isMissingOnly, c.Fault == state.DirectoryReplaced, c.Fault == state.DirectoryRecreated:
 		return c.Fault
 	case isDirectoryUnverified(c, n):
-		return state.DirectoryUnlisted
+		return state.DirectoryUnverified
 	case c.Role == Missing:
 		return c.Fault
 	case slices.Contains(n.Directory.StartedBeforeMount, b.Service):

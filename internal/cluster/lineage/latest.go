@@ -19,17 +19,17 @@ type Candidate struct {
 	Repository string
 }
 
-// Want is a predicate that reports whether a backup holds what a command needs.
-type Want func(*state.Backup) bool
+// BackupPredicate is a predicate that reports whether a backup holds what a command needs.
+type BackupPredicate func(*state.Backup) bool
 
-// Grades are the tests for a backup's copy of a data source, from the strictest to the weakest: the copy is good, is
+// CopyQualityTests are the tests for a backup's copy of a data source, from the strictest to the weakest: the copy is good, is
 // not empty, or exists.
-var Grades = []func(b *state.Backup, source string) bool{
+var CopyQualityTests = []func(b *state.Backup, source string) bool{
 	(*state.Backup).HoldsWhole, (*state.Backup).HoldsAny, (*state.Backup).Holds,
 }
 
-// Fault returns why a backup can't be chosen as "latest" and has to be named by its ID, or "" if it can be chosen.
-func Fault(b *state.Backup, now time.Time) string {
+// UnusableReason returns why a backup can't be chosen as "latest" and has to be named by its ID, or "" if it can be chosen.
+func UnusableReason(b *state.Backup, now time.Time) string {
 	switch {
 	case b.Problem != nil:
 		return b.Problem.Text
@@ -51,16 +51,16 @@ func isSalvageable(b *state.Backup) bool {
 
 // Selector decides which backup "latest" means, for every command.
 type Selector struct {
-	// WithSafety also accepts safety copies. It is for a recovery that has no other backup.
-	WithSafety bool
-	// WithDamaged also accepts backups whose only fault is that they are marked as damaged. It is for a recovery that
+	// AcceptsSafetyCopies also accepts safety copies. It is for a recovery that has no other backup.
+	AcceptsSafetyCopies bool
+	// AcceptsDamaged also accepts backups whose only fault is that they are marked as damaged. It is for a recovery that
 	// has no other backup.
-	WithDamaged bool
-	// Partial selects which backups of only some applications are accepted. If it is nil, none is.
-	Partial Want
-	// AfterRestore selects which of the backups that were made right after a restore are accepted. If it is nil, all
+	AcceptsDamaged bool
+	// AcceptsPartial selects which backups of only some applications are accepted. If it is nil, none is.
+	AcceptsPartial BackupPredicate
+	// AcceptsAfterRestore selects which of the backups that were made right after a restore are accepted. If it is nil, all
 	// are.
-	AfterRestore Want
+	AcceptsAfterRestore BackupPredicate
 	// Before excludes the backups that were taken at or after this time, unless it is zero.
 	Before time.Time
 
@@ -102,14 +102,14 @@ func NewSelector(in Input, live *state.Swarm) Selector {
 		s.branches = append(s.branches, l.epochsOnBranch(""))
 	}
 	if live != nil {
-		return s.In(live.Epoch, live.ParentEpoch)
+		return s.InEpoch(live.Epoch, live.ParentEpoch)
 	}
 	return s
 }
 
-// In returns a selector that treats the given epoch as that of the running swarm, for example the epoch of a certain
+// InEpoch returns a selector that treats the given epoch as that of the running swarm, for example the epoch of a certain
 // backup.
-func (s Selector) In(epoch, parent string) Selector {
+func (s Selector) InEpoch(epoch, parent string) Selector {
 	l := maps.Clone(s.epochs)
 	l.AddObservedHost(epoch, parent, "", false)
 	s.liveBranch = l.epochsOnBranch(epoch)
@@ -129,21 +129,21 @@ func (in Input) isBackupOfSwarm(b *state.Backup) bool {
 type Choice struct {
 	// Latest is nil if no backup is usable, or if the choice is ambiguous.
 	Latest *Candidate
-	// Others are the best backups of other branches. If Latest is nil, the operator has to choose one of them.
-	Others []Candidate
-	// Newer are the newer backups that were passed over, newest first. If Latest is nil, it lists all backups.
-	Newer []Candidate
+	// OnOtherBranches are the best backups of other branches. If Latest is nil, the operator has to choose one of them.
+	OnOtherBranches []Candidate
+	// NewerSkipped are the newer backups that were passed over, newest first. If Latest is nil, it lists all backups.
+	NewerSkipped []Candidate
 	// Unread is a backup in Newer whose manifest can't be read from any repository now, so it may be the latest.
 	Unread *Candidate
 }
 
 // IsAmbiguous reports whether several branches have backups, so that the operator has to name one.
-func (c Choice) IsAmbiguous() bool { return c.Latest == nil && len(c.Others) > 0 }
+func (c Choice) IsAmbiguous() bool { return c.Latest == nil && len(c.OnOtherBranches) > 0 }
 
-// Ambiguity returns a clause that explains why the operator has to name a backup, and lists the candidates.
-func (c Choice) Ambiguity() string {
+// DescribeAmbiguity returns a clause that explains why the operator has to name a backup, and lists the candidates.
+func (c Choice) DescribeAmbiguity() string {
 	var list []string
-	for _, o := range c.Others {
+	for _, o := range c.OnOtherBranches {
 		list = append(list, o.Backup.ID+" (made on "+cmp.Or(o.Backup.Address, o.Backup.Node)+")")
 	}
 	which := "the newest backups of those branches are "
@@ -158,7 +158,7 @@ func (c Choice) Ambiguity() string {
 // Select returns the newest usable backup that the first want accepts, else the second, and so on. The running swarm
 // decides between branches. It never overrules a result that the backups give by themselves, because a command that
 // queries no host has given that result. The choice is ambiguous in that case.
-func (s Selector) Select(wants ...Want) Choice {
+func (s Selector) Select(wants ...BackupPredicate) Choice {
 	var c Choice
 	var answers []*Candidate
 	for _, branch := range s.branches {
@@ -173,30 +173,30 @@ func (s Selector) Select(wants ...Want) Choice {
 	}
 	for _, a := range answers {
 		if a != nil && a != c.Latest && (c.Latest == nil || !s.liveBranch[a.Backup.Epoch]) {
-			c.Others = append(c.Others, *a)
+			c.OnOtherBranches = append(c.OnOtherBranches, *a)
 		}
 	}
 	// A wrong clock, or two swarms that ran side by side, are worth mentioning, but are no reason to refuse.
-	if c.Latest != nil && len(c.Others) == 0 {
+	if c.Latest != nil && len(c.OnOtherBranches) == 0 {
 		if other := s.newestMatching(s.isOfConcurrentEpochFunc(c.Latest.Backup), wants); other != nil {
-			c.Others = append(c.Others, *other)
+			c.OnOtherBranches = append(c.OnOtherBranches, *other)
 		}
 	}
 	for _, o := range s.backups {
 		if s.isEligible(o.Backup) && (c.Latest == nil || o.Backup.TakenAt.After(c.Latest.Backup.TakenAt)) {
-			c.Newer = append(c.Newer, o)
+			c.NewerSkipped = append(c.NewerSkipped, o)
 		}
 	}
-	slices.SortStableFunc(c.Newer, func(a, b Candidate) int { return b.Backup.TakenAt.Compare(a.Backup.TakenAt) })
-	if at := slices.IndexFunc(c.Newer, s.isManifestUnreadable); at >= 0 {
-		c.Unread = &c.Newer[at]
+	slices.SortStableFunc(c.NewerSkipped, func(a, b Candidate) int { return b.Backup.TakenAt.Compare(a.Backup.TakenAt) })
+	if at := slices.IndexFunc(c.NewerSkipped, s.isManifestUnreadable); at >= 0 {
+		c.Unread = &c.NewerSkipped[at]
 	}
 	return c
 }
 
-// Likeliest returns the newest usable backup on the running swarm's branch, or else on the likeliest branch, or nil.
+// NewestOnLikeliestBranch returns the newest usable backup on the running swarm's branch, or else on the likeliest branch, or nil.
 // Unlike Select it is never ambiguous, so it is meant for reports and advice.
-func (s Selector) Likeliest(wants ...Want) *Candidate {
+func (s Selector) NewestOnLikeliestBranch(wants ...BackupPredicate) *Candidate {
 	if s.liveBranch != nil {
 		return s.newestMatching(s.isOnBranchFunc(s.liveBranch), wants)
 	}
@@ -206,30 +206,30 @@ func (s Selector) Likeliest(wants ...Want) *Candidate {
 // WithPartial returns a selector that also accepts backups of only some applications. It is for choosing single
 // sources.
 func (s Selector) WithPartial() Selector {
-	s.Partial = func(*state.Backup) bool { return true }
+	s.AcceptsPartial = func(*state.Backup) bool { return true }
 	return s
 }
 
 func (s Selector) isEligible(b *state.Backup) bool {
 	switch {
-	case b.Kind == state.KindSafety && !s.WithSafety:
+	case b.Kind == state.KindSafety && !s.AcceptsSafetyCopies:
 		return false
 	case b.IsUndo(): // it holds the state that somebody has rolled back
 		return false
-	case b.AfterRestore != nil && s.AfterRestore != nil && !s.AfterRestore(b):
+	case b.AfterRestore != nil && s.AcceptsAfterRestore != nil && !s.AcceptsAfterRestore(b):
 		return false
-	case b.IsPartial() && (s.Partial == nil || !s.Partial(b)):
+	case b.IsPartial() && (s.AcceptsPartial == nil || !s.AcceptsPartial(b)):
 		return false
 	}
 	return s.Before.IsZero() || b.Taken().Before(s.Before)
 }
 
 func (s Selector) isUsable(b *state.Backup) bool {
-	if s.WithDamaged && len(b.Suspect) == 1 && b.StoredDamaged() {
+	if s.AcceptsDamaged && len(b.Suspect) == 1 && b.StoredDamaged() {
 		unmarked := *b
 		unmarked.Suspect, b = nil, &unmarked
 	}
-	return Fault(b, s.now) == ""
+	return UnusableReason(b, s.now) == ""
 }
 
 func (s Selector) isManifestUnreadable(c Candidate) bool {
@@ -241,21 +241,21 @@ func (s Selector) isManifestUnreadable(c Candidate) bool {
 
 // isOnBranchFunc returns a predicate that accepts the backups of a branch. An imported backup of an unknown epoch is on
 // every branch.
-func (s Selector) isOnBranchFunc(branch map[string]bool) Want {
+func (s Selector) isOnBranchFunc(branch map[string]bool) BackupPredicate {
 	return func(b *state.Backup) bool { return branch[b.Epoch] || s.epochSortKeys[b.Epoch] == "" }
 }
 
 // isOfConcurrentEpochFunc returns a predicate that accepts the regular backups that an earlier epoch made after the
 // epoch of other had begun.
-func (s Selector) isOfConcurrentEpochFunc(other *state.Backup) Want {
-	since := BegunAt(other.Epoch).Add(MaxSkew)
+func (s Selector) isOfConcurrentEpochFunc(other *state.Backup) BackupPredicate {
+	since := EpochStart(other.Epoch).Add(MaxSkew)
 	return func(b *state.Backup) bool {
 		isOfEarlierEpoch := s.epochSortKeys[b.Epoch] < s.epochSortKeys[other.Epoch]
 		return b.Kind == state.KindRegular && isOfEarlierEpoch && b.TakenAt.After(since)
 	}
 }
 
-func (s Selector) newestMatching(among Want, wants []Want) (best *Candidate) {
+func (s Selector) newestMatching(among BackupPredicate, wants []BackupPredicate) (best *Candidate) {
 	for _, want := range wants {
 		for i, c := range s.backups {
 			b := c.Backup

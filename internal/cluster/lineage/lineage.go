@@ -17,9 +17,9 @@ const (
 	MaxOperatorSkew = 24 * time.Hour
 )
 
-// BegunAt returns the time at which an epoch's recovery was planned, which it parses from the epoch's name. It returns
+// EpochStart returns the time at which an epoch's recovery was planned, which it parses from the epoch's name. It returns
 // the zero time for the first epoch.
-func BegunAt(id string) time.Time {
+func EpochStart(id string) time.Time {
 	stamp, _, _ := strings.Cut(id, "-")
 	at, _ := time.Parse(state.IDTime, stamp)
 	return at
@@ -35,10 +35,10 @@ type Input struct {
 
 // Epoch describes the period of a swarm between two recoveries.
 type Epoch struct {
-	Where   string    // the name of a host that is in the epoch, or else "backup ID"
-	Holders []string  // the managers whose raft logs belong to the epoch
-	Shown   bool      // an observed host is in the epoch
-	Last    time.Time // the time of the epoch's newest backup, not counting safety copies
+	SeenIn          string    // the name of a host that is in the epoch, or else "backup ID"
+	LogHolders      []string  // the managers whose raft logs belong to the epoch
+	HasObservedHost bool      // an observed host is in the epoch
+	LastBackupAt    time.Time // the time of the epoch's newest backup, not counting safety copies
 
 	parent           string
 	managerAddresses []string // the addresses of the epoch's managers
@@ -64,13 +64,13 @@ func New(in Input) Lineage {
 }
 
 func (e Epoch) withBackup(b *state.Backup, in Input) Epoch {
-	if e.Where == "" {
-		e.Where = "backup " + b.ID
+	if e.SeenIn == "" {
+		e.SeenIn = "backup " + b.ID
 	}
 	e.parent = cmp.Or(e.parent, b.ParentEpoch, b.Raft.ParentEpoch)
 	isFuture := !in.Now.IsZero() && b.TakenAt.After(in.Now.Add(MaxSkew))
-	if b.Kind != state.KindSafety && !isFuture && b.TakenAt.After(e.Last) {
-		e.Last = b.TakenAt
+	if b.Kind != state.KindSafety && !isFuture && b.TakenAt.After(e.LastBackupAt) {
+		e.LastBackupAt = b.TakenAt
 	}
 	add := func(address string) {
 		if address = state.HostOf(address); address != "" && !slices.Contains(e.managerAddresses, address) {
@@ -88,13 +88,13 @@ func (e Epoch) withBackup(b *state.Backup, in Input) Epoch {
 // AddObservedHost records that a declared host is in an epoch. holds is true if the host's raft log was read.
 func (l Lineage) AddObservedHost(name, parent, host string, holds bool) {
 	e := l[name]
-	if !e.Shown {
-		e.Where = host
+	if !e.HasObservedHost {
+		e.SeenIn = host
 	}
 	if holds {
-		e.Holders = append(e.Holders, host)
+		e.LogHolders = append(e.LogHolders, host)
 	}
-	e.Shown, e.hasDeclaredHost = true, true
+	e.HasObservedHost, e.hasDeclaredHost = true, true
 	e.parent = cmp.Or(parent, e.parent)
 	l[name] = e
 }
@@ -108,32 +108,32 @@ func (l Lineage) Ancestors(name string) (list []string) {
 	return list
 }
 
-// Newest returns the epochs that no other epoch follows. Only their raft logs may survive a recovery. An epoch in which
+// NewestEpochs returns the epochs that no other epoch follows. Only their raft logs may survive a recovery. An epoch in which
 // a host is observed follows the first epoch even if the epochs between them are unknown. If only backups show such an
 // epoch, an operator has to decide.
-func (l Lineage) Newest() []string {
+func (l Lineage) NewestEpochs() []string {
 	followed := map[string]bool{}
 	for name, e := range l {
 		if name != "" {
 			followed[e.parent] = true
-			followed[""] = followed[""] || e.Shown
+			followed[""] = followed[""] || e.HasObservedHost
 		}
 	}
 	ends := slices.DeleteFunc(slices.Sorted(maps.Keys(l)), func(name string) bool { return followed[name] })
 	// After two restores in a row, drop the older epoch if no host is in it, it has no backup since the later one
 	// began, and the later one has continued.
 	return slices.DeleteFunc(slices.Clone(ends), func(name string) bool {
-		return !l[name].Shown && slices.ContainsFunc(ends, func(later string) bool {
-			since := BegunAt(later).Add(MaxOperatorSkew)
-			wentOn := l[later].Shown || l[later].Last.After(since)
-			return later > name && wentOn && !l[name].Last.After(since)
+		return !l[name].HasObservedHost && slices.ContainsFunc(ends, func(later string) bool {
+			since := EpochStart(later).Add(MaxOperatorSkew)
+			wentOn := l[later].HasObservedHost || l[later].LastBackupAt.After(since)
+			return later > name && wentOn && !l[name].LastBackupAt.After(since)
 		})
 	})
 }
 
-// Outlived reports whether no host is in the epoch name, and the epoch by made backups long after the last one of name.
-func (l Lineage) Outlived(name, by string) bool {
-	return !l[name].Shown && l[by].Last.After(l[name].Last.Add(MaxOperatorSkew))
+// IsOutlivedBy reports whether no host is in the epoch name, and the epoch by made backups long after the last one of name.
+func (l Lineage) IsOutlivedBy(name, by string) bool {
+	return !l[name].HasObservedHost && l[by].LastBackupAt.After(l[name].LastBackupAt.Add(MaxOperatorSkew))
 }
 
 // sortKey returns a key that sorts epochs by age. An epoch's name begins with a time, but the key sorts it after its
@@ -173,7 +173,7 @@ func (l Lineage) replaces(later, earlier string) bool {
 	if !elsewhere && slices.Contains(l.Ancestors(later), earlier) {
 		margin = MaxOperatorSkew // this looks like an ordinary recovery, so a short overlap is due to a wrong clock
 	}
-	return !l[earlier].Last.After(BegunAt(later).Add(margin)) || l.Outlived(earlier, later)
+	return !l[earlier].LastBackupAt.After(EpochStart(later).Add(margin)) || l.IsOutlivedBy(earlier, later)
 }
 
 // anyEpoch reports whether the condition holds for any epoch.
@@ -207,17 +207,17 @@ func (l Lineage) MayDescend(name, from string) bool {
 	return slices.Contains(line, from) || from < line[len(line)-1]
 }
 
-// Precedes reports whether a backup belongs to the named epoch or to its history. It needs no configuration, so it
+// IsBackupInHistory reports whether a backup belongs to the named epoch or to its history. It needs no configuration, so it
 // excludes the epochs that ran on other hosts, unless they are ancestors.
-func (l Lineage) Precedes(b *state.Backup, name string) bool {
+func (l Lineage) IsBackupInHistory(b *state.Backup, name string) bool {
 	if b.Epoch == name {
 		return true
 	}
 	isAncestor := b.Epoch == "" || slices.Contains(l.Ancestors(name), b.Epoch)
-	return b.TakenAt.Before(BegunAt(name)) && (isAncestor || !l.haveNoCommonManager(name, b.Epoch))
+	return b.TakenAt.Before(EpochStart(name)) && (isAncestor || !l.haveNoCommonManager(name, b.Epoch))
 }
 
-// MayRun reports whether an epoch's swarm may still exist: no later epoch has replaced it on its own hosts.
-func (l Lineage) MayRun(name string) bool {
+// MayStillRun reports whether an epoch's swarm may still exist: no later epoch has replaced it on its own hosts.
+func (l Lineage) MayStillRun(name string) bool {
 	return !l.anyEpoch(func(later string) bool { return l.replaces(later, name) && !l.haveNoCommonManager(later, name) })
 }

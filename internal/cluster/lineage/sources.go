@@ -36,24 +36,24 @@ func (s Selector) isGoodCopyInSuspectBackup(b *state.Backup, d state.BackupData)
 	if d.Kind == state.DataImage || d.IsLeftBehind {
 		return false
 	}
-	if !b.DoubtSpares(d.ID()) || !b.HoldsWhole(d.ID()) {
+	if !b.IsSourceUnaffectedBySuspicion(d.ID()) || !b.HoldsWhole(d.ID()) {
 		return false
 	}
-	last := s.In(b.Epoch, b.ParentEpoch).Likeliest(func(o *state.Backup) bool {
+	last := s.InEpoch(b.Epoch, b.ParentEpoch).NewestOnLikeliestBranch(func(o *state.Backup) bool {
 		return o.TakenAt.Before(b.TakenAt) && o.Holds(d.ID())
 	})
 	return last == nil || d.Shared || d.SamePlace(last.Backup.Source(d.ID()))
 }
 
-// Later returns the backups on the swarm's branch that are newer than the given one, newest first. They may be partial
+// BackupsAfter returns the backups on the swarm's branch that are newer than the given one, newest first. They may be partial
 // or unusable.
-func (s Selector) Later(than *state.Backup) []Candidate {
+func (s Selector) BackupsAfter(than *state.Backup) []Candidate {
 	branch := s.liveBranch
 	if branch == nil {
 		branch = s.branches[0]
 	}
 	s = s.WithPartial()
-	s.AfterRestore = nil
+	s.AcceptsAfterRestore = nil
 	later := lists.Filter(s.backups, func(c Candidate) bool {
 		if !s.isEligible(c.Backup) || !s.isOnBranchFunc(branch)(c.Backup) {
 			return false

@@ -14,7 +14,7 @@ import (
 // RanOnOtherHosts reports whether no observed host is in an epoch, and its backups show only managers at addresses that
 // isHere rejects.
 func (l Lineage) RanOnOtherHosts(name string, isHere func(address string) bool) bool {
-	return !l[name].Shown && len(l[name].managerAddresses) > 0 && !slices.ContainsFunc(l[name].managerAddresses, isHere)
+	return !l[name].HasObservedHost && len(l[name].managerAddresses) > 0 && !slices.ContainsFunc(l[name].managerAddresses, isHere)
 }
 
 // WithoutTrials returns the lineage without the epochs of trial restores. Such an epoch ran on undeclared hosts, while
@@ -27,7 +27,7 @@ func (l Lineage) WithoutTrials() Lineage {
 			if o >= name || !l[o].hasDeclaredHost {
 				return false
 			}
-			return l.ranOnUndeclaredHosts(name, o) && l[o].Last.After(BegunAt(name).Add(MaxSkew))
+			return l.ranOnUndeclaredHosts(name, o) && l[o].LastBackupAt.After(EpochStart(name).Add(MaxSkew))
 		})
 		if wasOutrun && !isAncestor {
 			delete(own, name)
@@ -36,20 +36,20 @@ func (l Lineage) WithoutTrials() Lineage {
 	return own
 }
 
-// MayBelongToAnother reports whether the epoch name may belong to another swarm that still runs. That is so if it
+// MayBelongToAnotherSwarm reports whether the epoch name may belong to another swarm that still runs. That is so if it
 // shares no manager with the epoch own, and some such epoch has made a backup after since and was not replaced.
-func (l Lineage) MayBelongToAnother(name, own string, since time.Time) bool {
+func (l Lineage) MayBelongToAnotherSwarm(name, own string, since time.Time) bool {
 	return l.haveNoCommonManager(name, own) && l.anyEpoch(func(o string) bool {
-		return l.haveNoCommonManager(o, own) && l[o].Last.After(since) && l.MayRun(o)
+		return l.haveNoCommonManager(o, own) && l[o].LastBackupAt.After(since) && l.MayStillRun(o)
 	})
 }
 
-// PastOf returns the backups in list that the new backup b continues. It leaves out the backups of a swarm that runs on
+// BackupsContinuedBy returns the backups in list that the new backup b continues. It leaves out the backups of a swarm that runs on
 // other hosts at the same time.
-func PastOf(b state.Backup, list []state.Backup) []state.Backup {
+func BackupsContinuedBy(b state.Backup, list []state.Backup) []state.Backup {
 	repositories := []*state.Repository{{Backups: list}, {Backups: []state.Backup{b}}}
 	l := New(Input{Cluster: b.Cluster, SwarmID: b.SwarmID, Repositories: repositories})
 	return slices.DeleteFunc(slices.Clone(list), func(o state.Backup) bool {
-		return l.haveNoCommonManager(o.Epoch, b.Epoch) && !l.Precedes(&o, b.Epoch)
+		return l.haveNoCommonManager(o.Epoch, b.Epoch) && !l.IsBackupInHistory(&o, b.Epoch)
 	})
 }

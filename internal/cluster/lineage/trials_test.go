@@ -23,7 +23,7 @@ func TestABackupIsNotComparedWithThoseOfATrial(t *testing.T) {
 		"the trial":                     {made("", 20, trial, other), []string{"trial", "before"}},
 		"old state on a recovered host": {made("", 20, "", other), []string{"since", "trial", "before"}},
 	} {
-		if got := lists.Map(PastOf(c.next, list), func(b state.Backup) string { return b.ID }); !slices.Equal(got, c.want) {
+		if got := lists.Map(BackupsContinuedBy(c.next, list), func(b state.Backup) string { return b.ID }); !slices.Equal(got, c.want) {
 			t.Errorf("%s continues %v, want %v", name, got, c.want)
 		}
 	}

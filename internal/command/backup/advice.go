@@ -14,7 +14,7 @@ import (
 // contacted only to confirm a refusal, because they show whether a node was renamed or its data has moved.
 func (s *Commands) restoreAdviceRewriter(ctx context.Context, inventory *state.State) func(message string) string {
 	newChecker := func(st *state.State) *advice.Checker {
-		return advice.ForLater(plan.Input{Config: s.Config(), State: st, Now: s.Now().UTC()})
+		return advice.NewCheckerForAfterRun(plan.Input{Config: s.Config(), State: st, Now: s.Now().UTC()})
 	}
 	var offline *advice.Checker
 	return func(message string) string {
@@ -22,21 +22,21 @@ func (s *Commands) restoreAdviceRewriter(ctx context.Context, inventory *state.S
 			return message
 		}
 		if inventory != nil {
-			return newChecker(inventory).Text(message)
+			return newChecker(inventory).ReplaceRefusedCommands(message)
 		}
 		if offline == nil {
 			repositories := s.planner.Observer.ObserveRepositories(ctx)
 			offline = newChecker(&state.State{Cluster: s.Config().Cluster.Name, Repositories: repositories})
 		}
-		if offline.Text(message) == message {
+		if offline.ReplaceRefusedCommands(message) == message {
 			return message
 		}
 		if s.Open() == nil {
 			inventory, _ = s.planner.Observer.Observe(ctx, observe.Options{Storage: true})
 		}
 		if inventory == nil { // the hosts could not be observed, so the refusal stands
-			return offline.Text(message)
+			return offline.ReplaceRefusedCommands(message)
 		}
-		return newChecker(inventory).Text(message)
+		return newChecker(inventory).ReplaceRefusedCommands(message)
 	}
 }

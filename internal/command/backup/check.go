@@ -41,7 +41,7 @@ type RepositoryCheck struct {
 func (s *Commands) CheckRepositories(ctx context.Context, cfg *schema.Config) []RepositoryCheck {
 	journal := s.JournalRoot()
 	var list []RepositoryCheck
-	for _, r := range observe.Repositories(ctx, cfg, observe.Options{Now: s.Now, OpenStore: s.OpenStore, SeenRepositories: catalog.SeenRepositories(journal), TryLocks: true}) {
+	for _, r := range observe.Repositories(ctx, cfg, observe.Options{Now: s.Now, OpenStore: s.OpenStore, SeenRepositories: catalog.SeenRepositoriesDir(journal), TryLocks: true}) {
 		if r.Looked == state.Present && r.Problem == nil {
 			r.Problem = s.tryStore(ctx, cfg, r.Name, journal)
 		}

@@ -54,7 +54,7 @@ func (c StoredCluster) String() string {
 	if c.Newest.ID == "" {
 		return c.Name
 	}
-	return terminal.ShownText(fmt.Sprintf("%s (%s at %s, %s)", c.Name, c.Newest.Node, c.Newest.Address,
+	return terminal.PrintableText(fmt.Sprintf("%s (%s at %s, %s)", c.Name, c.Newest.Node, c.Newest.Address,
 		words.Time(c.Newest.TakenAt)))
 }
 
@@ -89,7 +89,7 @@ func checkSingleSwarm(ctx context.Context, repo *repository.Repository) error {
 		if !slices.Contains(swarms, b.SwarmID) {
 			swarms = append(swarms, b.SwarmID)
 			newest = append(newest,
-				terminal.ShownText(fmt.Sprintf("%s of swarm %s (%s at %s)", b.ID, b.SwarmID, b.Node, b.Address)))
+				terminal.PrintableText(fmt.Sprintf("%s of swarm %s (%s at %s)", b.ID, b.SwarmID, b.Node, b.Address)))
 		}
 	}
 	if len(swarms) < 2 {

@@ -38,7 +38,7 @@ type copiedBackup struct {
 
 // CopyBackup copies a backup into another repository.
 func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	if err := opts.validate(); err != nil {
 		return err
@@ -65,7 +65,7 @@ func (s *Commands) CopyBackup(ctx context.Context, opts CopyOptions, id string) 
 		return err
 	}
 	if s.JSON {
-		return terminal.WriteLines(s.Out, result)
+		return terminal.WriteJSONLines(s.Out, result)
 	}
 	encryption := "unchanged"
 	switch {
@@ -115,7 +115,7 @@ func (opts CopyOptions) openTarget(
 ) (*repository.Repository, error) {
 	if opts.ToURL != "" {
 		return repository.Open(ctx, repository.Options{Name: opts.ToURL, URL: opts.ToURL,
-			Cluster: open.Config.Cluster.Name, Seen: catalog.SeenRepositories(journal)})
+			Cluster: open.Config.Cluster.Name, Seen: catalog.SeenRepositoriesDir(journal)})
 	}
 	if r := open.Repositories[opts.To]; r != nil {
 		return r, nil

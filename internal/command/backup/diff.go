@@ -29,7 +29,7 @@ const live = "live"
 
 // DiffBackups compares the two backups that args name. "live" stands for the running swarm.
 func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	if args[0] == live && args[1] == live {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Both arguments are the running swarm",
@@ -60,7 +60,7 @@ func (s *Commands) DiffBackups(ctx context.Context, args []string) error {
 		list = withChangedRows(list, &backups[0], &backups[1])
 	}
 	if s.JSON {
-		return terminal.WriteLines(s.Out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list, NotChecked: unchecked})
+		return terminal.WriteJSONLines(s.Out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list, NotChecked: unchecked})
 	}
 	terminal.ScreenOf(s.Out).SpecDiff(ids[0], ids[1], list)
 	terminal.ScreenOf(s.Out).DiffNotChecked(unchecked)
@@ -132,9 +132,9 @@ func (s *Commands) withinPartial(list []specdiff.Object, backups []state.Backup)
 		list = slices.DeleteFunc(list, func(o specdiff.Object) bool {
 			id := o.Kind + "." + o.Name
 			if d := other.Source(id); d != nil && b.Source(id) == nil {
-				return !state.Includes(b.Only, append([]string{d.Application}, d.OtherApplications...)...)
+				return !state.IncludesApplication(b.Only, append([]string{d.Application}, d.OtherApplications...)...)
 			}
-			return other.Container(id) != nil && !state.Includes(b.Only, other.Container(id).Application)
+			return other.Container(id) != nil && !state.IncludesApplication(b.Only, other.Container(id).Application)
 		})
 	}
 	return list
@@ -173,7 +173,7 @@ func imageInUse(c *cluster.Cluster, source string) string {
 // containerSpecs are containers outside the swarm, which are compared by whether they were made anew.
 func containerSpecs(containers []state.BackupContainer) []state.Spec {
 	return lists.Map(containers, func(c state.BackupContainer) state.Spec {
-		return state.Spec{Kind: state.ContainerPart, Name: c.Name + "@" + c.Node, ID: c.Origin}
+		return state.Spec{Kind: state.ContainerIDKind, Name: c.Name + "@" + c.Node, ID: c.Origin}
 	})
 }
 
@@ -217,10 +217,10 @@ func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked
 	if block == nil {
 		return list, unchecked
 	}
-	list = append(list, containerSpecs(lists.Filter(c.Sources.StandaloneContainersOf(*block), func(o state.BackupContainer) bool { return state.Includes(b.Only, o.Application) }))...)
-	for _, s := range c.Sources.Inventory().TakenBy(*block) {
-		isHeld := b.Holds(s.ID()) || s.DeclaredIn(held) != nil
-		if !isHeld && s.Unreadable == "" && state.Includes(b.Only, c.Workloads.ApplicationsOf(s)...) {
+	list = append(list, containerSpecs(lists.Filter(c.Sources.StandaloneContainersOf(*block), func(o state.BackupContainer) bool { return state.IncludesApplication(b.Only, o.Application) }))...)
+	for _, s := range c.Sources.Inventory().SourcesIncludedBy(*block) {
+		isHeld := b.Holds(s.ID()) || s.DeclaringBlock(held) != nil
+		if !isHeld && s.UnreadableReason == "" && state.IncludesApplication(b.Only, c.Workloads.ApplicationsOf(s)...) {
 			list = append(list, state.Spec{Kind: s.Kind, Name: s.Name, ID: s.ID()})
 		}
 	}

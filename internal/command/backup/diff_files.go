@@ -19,7 +19,7 @@ import (
 // DiffFiles prints how the files of one volume or directory differ between the two backups in args. It compares sizes
 // and modification times.
 func (s *Commands) DiffFiles(ctx context.Context, args []string, source string) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	if slices.Contains(args, live) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Files can't be compared with the running swarm",
@@ -41,7 +41,7 @@ func (s *Commands) DiffFiles(ctx context.Context, args []string, source string) 
 	list := specdiff.Compare(files[0], files[1])
 	slices.SortStableFunc(list, func(a, b specdiff.Object) int { return cmp.Compare(a.Name, b.Name) })
 	if s.JSON {
-		return terminal.WriteLines(s.Out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list})
+		return terminal.WriteJSONLines(s.Out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list})
 	}
 	terminal.ScreenOf(s.Out).SpecDiff(ids[0], ids[1], list)
 	return nil
@@ -58,7 +58,7 @@ func fileSpecs(ctx context.Context, o catalog.Catalog, id, source string) (strin
 	if err != nil {
 		return "", nil, err
 	}
-	matches, err := repo.NewSearch(func(string) bool { return true }).In(ctx, &b, *d)
+	matches, err := repo.NewSearch(func(string) bool { return true }).FindInSource(ctx, &b, *d)
 	list := make([]state.Spec, len(matches))
 	for i, m := range matches {
 		list[i] = fileSpec(m)

@@ -53,7 +53,7 @@ func dumpError(summary, detail, remedy string) error {
 
 // DumpDatabase writes a dump of the named database in backup id to a file or the standard output.
 func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name string) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	switch {
 	case opts.Out == "":
@@ -91,7 +91,7 @@ func (s *Commands) DumpDatabase(ctx context.Context, opts DumpOptions, id, name 
 		switch { // one case for each form in which a backup stores a database
 		case held.source.Dump != nil:
 			return held.writeStoredDump(ctx, opts, to)
-		case database.Named(held.db.Kind).IsDataFile != nil:
+		case database.KindByName(held.db.Kind).IsDataFile != nil:
 			return held.writeDataFile(ctx, opts, to)
 		default:
 			return s.dumpFromServer(ctx, opts, held, to)
@@ -129,7 +129,7 @@ func databasesNamed(b state.Backup, name string) []storedDatabase {
 	for i, d := range b.Data {
 		if d.Dump != nil && !d.Missing {
 			held := storedDatabase{backupID: b.ID, source: d, db: state.Database{Kind: d.Dump.Kind, Name: d.Name}}
-			switch strings.TrimPrefix(name, state.DatabasePart+".") {
+			switch strings.TrimPrefix(name, state.DatabaseIDKind+".") {
 			case d.Name:
 				byLabel = append(byLabel, held)
 			case "":
@@ -143,7 +143,7 @@ func databasesNamed(b state.Backup, name string) []storedDatabase {
 			isFullName := slices.Contains([]string{d.ID(), d.Name, held.fullName()}, name)
 			switch {
 			case d.Missing, d.IsLeftBehind && name != "" && !isFullName:
-			case slices.Contains([]string{"", db.Name, state.DatabasePart + "." + db.Name, held.fullName()}, name):
+			case slices.Contains([]string{"", db.Name, state.DatabaseIDKind + "." + db.Name, held.fullName()}, name):
 				byService = append(byService, held)
 			case slices.Contains(sources, &b.Data[i]):
 				bySource = append(bySource, held)
@@ -231,7 +231,7 @@ func findDatabase(ctx context.Context, o catalog.Catalog, id, name string) (stor
 // during the backup.
 func stoppedSourcesNamed(b state.Backup, name string) []string {
 	stopped := drill.StoppedDatabaseSources(b)
-	server, sources := strings.TrimPrefix(name, state.DatabasePart+"."), catalog.SourcesNamed(&b, name)
+	server, sources := strings.TrimPrefix(name, state.DatabaseIDKind+"."), catalog.SourcesNamed(&b, name)
 	if name == "" || slices.Contains(b.StoppedServers, server) {
 		return stopped
 	}
@@ -268,7 +268,7 @@ func (h storedDatabase) writeStoredDump(ctx context.Context, opts DumpOptions, t
 	if err != nil {
 		return err
 	}
-	return errors.Join(source.JoinPieces(to, archive), archive.Close())
+	return errors.Join(source.ExtractDump(to, archive), archive.Close())
 }
 
 // writeDataFile writes the single file that contains all data of a SQLite, Redis or Valkey database.
@@ -287,7 +287,7 @@ func (h storedDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to 
 	}
 	var names []string
 	err := read(func(archive io.Reader) (err error) {
-		names, err = trial.DataFiles(archive, h.db)
+		names, err = trial.ListDatabaseFiles(archive, h.db)
 		return err
 	})
 	if err != nil {
@@ -300,7 +300,7 @@ func (h storedDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to 
 		return dumpError(fmt.Sprintf("The data of %s is in %d files", h.db.Words(), count),
 			"None of them is complete on its own.", "extract them all: "+h.filesCommand(names...))
 	}
-	return read(func(archive io.Reader) error { return trial.CopyFile(to, archive, names[0]) })
+	return read(func(archive io.Reader) error { return trial.ExtractFile(to, archive, names[0]) })
 }
 
 // dumpFromServer starts a temporary database server from the backup, and dumps it with the server's own tools.
@@ -312,11 +312,11 @@ func (s *Commands) dumpFromServer(ctx context.Context, opts DumpOptions, h store
 	node := cmp.Or(opts.On, h.source.Node)
 	out := &errorRecordingWriter{target: to}
 	fmt.Fprintf(s.Err, "Starting %s from backup %s on %s …\n", h.db.Words(), h.backupID, node)
-	stored := trial.DatabaseCopy{Source: h.source, Database: h.db, Open: h.openSource, Nodes: []string{node}}
+	stored := trial.BackedUpDatabase{Source: h.source, Database: h.db, Open: h.openSource, CandidateNodes: []string{node}}
 	err = effects.New(s.Effects()).Drills.DumpDatabase(ctx, stored, opts.Database, opts.Table, out)
 	summary := h.db.Words() + " could not be dumped"
 	remedy := "extract its files: " + h.filesCommand()
-	var failure *trial.CopyFailure
+	var failure *trial.DatabaseError
 	var repoErr *repoerr.Error
 	switch {
 	case err == nil || errors.As(err, &repoErr):
@@ -328,10 +328,10 @@ func (s *Commands) dumpFromServer(ctx context.Context, opts DumpOptions, h store
 			"use -on NODE to choose a node that has the image, or "+remedy)
 	case !errors.As(err, &failure):
 		return dumpError(summary, err.Error()+".", "try again, or use -on NODE to choose another node that has the image")
-	case opts.Database != "" && !failure.Untried:
+	case opts.Database != "" && !failure.CouldNotRun:
 		remedy = cmp.Or(opts.splitTableAdvice(), "check the names in -database and -table, or "+remedy)
 	}
-	return dumpError(summary, words.Sentence(diag.Hide(failure.Said)), remedy)
+	return dumpError(summary, words.Sentence(diag.Hide(failure.Message)), remedy)
 }
 
 // errorRecordingWriter remembers the error of its last write, so that a local write error is not mistaken for a failure

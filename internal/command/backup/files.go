@@ -24,7 +24,7 @@ import (
 // GetFiles writes files of a source in a backup into the directory out, or one file to the standard output if out
 // is "-". Without out it lists them.
 func (s *Commands) GetFiles(ctx context.Context, id, source string, paths []string, out string) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	picked, err := pick(paths)
 	if err != nil {
@@ -71,8 +71,8 @@ func (s *Commands) GetFiles(ctx context.Context, id, source string, paths []stri
 		return s.unpack(picked, entries, out, d.ID())
 	}
 	err = write(stream)
-	if partial := new(repository.PartialError); errors.As(err, &partial) {
-		rest := partial.Rest
+	if partial := new(repository.PartialLossError); errors.As(err, &partial) {
+		rest := partial.Readable
 		rest.Lost = slices.DeleteFunc(rest.Lost, func(l repository.Loss) bool { return !picked.includes(l) })
 		if out != "-" || len(rest.Lost) == 0 {
 			err = errors.Join(write(rest.Open(ctx)), s.reportLost(ctx, rest, *d))
@@ -90,7 +90,7 @@ func (s *Commands) reportLost(ctx context.Context, rest *repository.Salvaged, d 
 		return nil
 	}
 	for _, l := range rest.Lost {
-		_, _ = fmt.Fprintln(s.Err, "Damaged:", repository.LossName(l))
+		_, _ = fmt.Fprintln(s.Err, "Damaged:", repository.QuotedLostPath(l))
 	}
 	return rest.LossError(ctx, d)
 }
@@ -190,13 +190,13 @@ func (s *Commands) listEntry(e archive.Entry) error {
 	case archive.EntryDirectory:
 		mode |= fs.ModeDir
 	case archive.EntryLink:
-		mode, target = mode|fs.ModeSymlink, " -> "+terminal.ShownText(e.Target)
+		mode, target = mode|fs.ModeSymlink, " -> "+terminal.PrintableText(e.Target)
 	case archive.EntrySame:
-		target = " = " + terminal.ShownText(path.Clean(e.Target))
+		target = " = " + terminal.PrintableText(path.Clean(e.Target))
 	case archive.EntryOther:
 		mode |= fs.ModeIrregular
 	}
-	_, err := fmt.Fprintf(s.Out, "%s %12d %s %s%s\n", mode, e.Size, e.ModTime.UTC().Format("2006-01-02 15:04:05"), terminal.ShownText(e.Name), target)
+	_, err := fmt.Fprintf(s.Out, "%s %12d %s %s%s\n", mode, e.Size, e.ModTime.UTC().Format("2006-01-02 15:04:05"), terminal.PrintableText(e.Name), target)
 	return err
 }
 
@@ -268,7 +268,7 @@ func (s *Commands) unpack(p *picks, entries *archive.Entries, dir, source string
 
 // notUnpacked says why nothing was written.
 func notUnpacked(dir string, err, left error) error {
-	if left == nil && errors.As(err, new(*repository.PartialError)) { // the readable files are written next
+	if left == nil && errors.As(err, new(*repository.PartialLossError)) { // the readable files are written next
 		return err
 	}
 	detail := "What was written into " + dir + " has been removed."

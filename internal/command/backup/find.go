@@ -37,7 +37,7 @@ type searchedBackup struct {
 
 // FindFiles searches all backups for files and directories by name, and prints each version that it finds.
 func (s *Commands) FindFiles(ctx context.Context, opts FindOptions) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	dir, name := path.Split(strings.Trim(strings.ToLower(opts.Text), "/"))
 	if name == "" {
@@ -165,7 +165,7 @@ func (f *fileSearch) searchBackup(ctx context.Context, b *searchedBackup) {
 			f.skippedSources = lists.AppendNew(f.skippedSources, d.ID())
 			continue
 		}
-		matches, err := b.search.In(ctx, &b.Backup, *d)
+		matches, err := b.search.FindInSource(ctx, &b.Backup, *d)
 		f.sourceCount++
 		if err != nil {
 			f.recordFailure(b.ID, err)
@@ -187,15 +187,15 @@ func (f *fileSearch) addMatch(backup string, d *state.BackupData, m repository.M
 	if dir, _ := path.Split(strings.ToLower(m.Path)); !strings.HasSuffix(dir, f.dirSuffix) {
 		return
 	}
-	v := view.Version{Source: d.ID(), IsSource: d.File, Path: m.Path, IsDirectory: m.IsDirectory}
+	v := view.Version{Source: d.ID(), IsWholeSource: d.File, Path: m.Path, IsDirectory: m.IsDirectory}
 	if !m.IsDirectory {
 		v.Size, v.Modified = m.Size, m.Modified.Unix()
 	}
 	if f.versions[v] == nil {
-		f.versions[v] = &view.FoundFile{Version: v, First: backup}
+		f.versions[v] = &view.FoundFile{Version: v, FirstBackup: backup}
 	}
-	f.versions[v].Last = backup
-	f.versions[v].Backups++
+	f.versions[v].LastBackup = backup
+	f.versions[v].BackupCount++
 }
 
 // sortedVersions returns the versions that were found, grouped by file, with the oldest version first.
@@ -203,7 +203,7 @@ func (f *fileSearch) sortedVersions() []view.FoundFile {
 	found := slices.Collect(maps.Values(f.versions))
 	list := lists.Map(found, func(file *view.FoundFile) view.FoundFile { return *file })
 	slices.SortFunc(list, func(a, b view.FoundFile) int {
-		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Path, b.Path), cmp.Compare(a.Last, b.Last))
+		return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Path, b.Path), cmp.Compare(a.LastBackup, b.LastBackup))
 	})
 	return list
 }
@@ -217,7 +217,7 @@ func (f *fileSearch) resultError(backups int) error {
 		d.Summary = words.Count(len(f.failedBackups), "backup", "backups") + " could not be searched"
 		d.Remedy = "to see what is wrong: requeen backup verify " + f.failedBackups[0]
 		d.Detail = fmt.Sprintf("The file may also be in %s.", words.Some(f.failedBackups))
-		if ds := terminal.Explain(f.firstErr); len(ds) > 0 {
+		if ds := terminal.ErrorDiagnostics(f.firstErr); len(ds) > 0 {
 			d.Code = ds[0].Code
 			d.Detail = strings.TrimSpace(d.Detail + " " + words.Sentence(ds[0].Summary) + " " + ds[0].Detail)
 			d.Remedy = cmp.Or(ds[0].Remedy, d.Remedy)

@@ -37,7 +37,7 @@ type GetOptions struct {
 
 // GetConfig writes the configuration files of a backup into a directory.
 func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	if err := vacant(opts.Out); err != nil {
 		return err
@@ -86,16 +86,16 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 		return err
 	}
 	if s.JSON {
-		return terminal.WriteLines(s.Out, struct {
+		return terminal.WriteJSONLines(s.Out, struct {
 			ID      string   `json:"id"`
 			Out     string   `json:"out"`
 			Files   []string `json:"files"`
 			Missing []string `json:"missing,omitempty"`
 		}{b.ID, opts.Out, names, missing})
 	}
-	s.Sayf("Wrote the configuration of backup %s (%s, cluster %s) to %s:\n", b.ID, words.Time(b.TakenAt), terminal.ShownText(b.Cluster), opts.Out)
+	s.Sayf("Wrote the configuration of backup %s (%s, cluster %s) to %s:\n", b.ID, words.Time(b.TakenAt), terminal.PrintableText(b.Cluster), opts.Out)
 	for _, name := range names {
-		fmt.Fprintf(s.Out, "  %s\n", terminal.ShownText(name))
+		fmt.Fprintf(s.Out, "  %s\n", terminal.PrintableText(name))
 	}
 	for _, change := range changes {
 		_, _ = fmt.Fprintln(s.Out, layout.Plain(change))
@@ -104,7 +104,7 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 		s.Printf("The configuration also reads these files, which are not in the backup. Provide them first:\n")
 	}
 	for _, name := range missing {
-		s.Printf("  %s\n", terminal.ShownText(name))
+		s.Printf("  %s\n", terminal.PrintableText(name))
 	}
 	s.showNextAfterGet(opts, names)
 	return nil
@@ -118,7 +118,7 @@ func (s *Commands) showNextAfterGet(opts GetOptions, files []string) {
 			"Check the order in the next command.\n")
 	}
 	for _, name := range varFiles {
-		flags += " -var-file " + terminal.ShownText(words.Argument(name))
+		flags += " -var-file " + terminal.PrintableText(words.Argument(name))
 	}
 	next := "status" + flags
 	if len(opts.Hosts) > 0 {
@@ -152,7 +152,7 @@ func withOtherOut(arguments []string, out string) []string {
 // olderConfig returns the newest readable configuration before that of a damaged backup, or else the failure.
 func (s *Commands) olderConfig(ctx context.Context, repo *repository.Repository, damaged state.Backup, failure error) (state.Backup, []schema.File, error) {
 	list, err := repo.List(ctx)
-	for _, b := range lineage.PastOf(damaged, list) {
+	for _, b := range lineage.BackupsContinuedBy(damaged, list) {
 		isEarlier := b.SwarmID == damaged.SwarmID && b.TakenAt.Before(damaged.TakenAt)
 		lacksSignature := damaged.Signature != nil && b.Signature == nil
 		if !isEarlier || lacksSignature || !holdsConfig(b) {
@@ -236,12 +236,12 @@ func (s *Commands) placesOf(ctx context.Context, opts GetOptions) (catalog.Catal
 	case name == "" && len(clusters) == 1:
 		name = clusters[0]
 	case len(clusters) == 0:
-		s.SuggestAsOf("of -url", repository.TimeBeforeEmptied(ctx, opts.URL))
+		s.SuggestAsOf("of -url", repository.AsOfTimeBeforeEmptied(ctx, opts.URL))
 		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error, Summary: "There is no backup at " + opts.URL,
 			Detail: "requeen found no cluster there. Perhaps a disk or share is not mounted.", Remedy: "check the URL, and that the disk or share is mounted"}
 	case name != "" && !slices.Contains(clusters, name):
-		s.SuggestAsOf("of -url", repository.TimeBeforeEmptied(ctx, opts.URL))
-		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no cluster %q at %s", name, opts.URL), Remedy: words.OneOf(name, clusters)}
+		s.SuggestAsOf("of -url", repository.AsOfTimeBeforeEmptied(ctx, opts.URL))
+		return catalog.Catalog{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no cluster %q at %s", name, opts.URL), Remedy: words.SuggestOneOf(name, clusters)}
 	case name == "":
 		stored, err := StoredClusters(ctx, opts.URL, s.AsOf)
 		if err == nil {
@@ -253,7 +253,7 @@ func (s *Commands) placesOf(ctx context.Context, opts GetOptions) (catalog.Catal
 	}
 	repo, err := repository.Open(ctx, repository.Options{OpenStore: s.OpenStore, Name: "of -url", URL: opts.URL, AsOf: s.AsOf, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
 	if err == nil {
-		s.SuggestAsOf(repo.Name(), repo.TimeBeforeLoss(ctx))
+		s.SuggestAsOf(repo.Name(), repo.AsOfTimeBeforeLoss(ctx))
 	}
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: name}, Repositories: []schema.Repository{{Name: opts.URL}}}
 	return catalog.Catalog{Config: cfg, Repositories: map[string]*repository.Repository{opts.URL: repo}, Now: s.Now, Notes: s.Err}, err

@@ -70,7 +70,7 @@ func (s *Commands) ImportBackup(ctx context.Context, opts ImportOptions, from st
 	if err != nil {
 		return s.aboutImport(ctx, from, err)
 	}
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	proved, err := contents.Foreign{Found: found, Keys: keys, TakenAt: taken, Now: s.Now()}.Prove(ctx)
 	if err != nil {
@@ -84,7 +84,7 @@ func (s *Commands) ImportBackup(ctx context.Context, opts ImportOptions, from st
 		return err
 	}
 	if s.JSON {
-		return terminal.WriteLines(s.Out, done)
+		return terminal.WriteJSONLines(s.Out, done)
 	}
 	s.showImported(done, proved)
 	return nil
@@ -242,7 +242,7 @@ func (s *Commands) showImported(done imported, p contents.Proved) {
 	}
 	fmt.Fprintf(s.Out, "Imported as backup %s into repository %q.\n", b.ID, done.Repository)
 	row := func(label, format string, args ...any) {
-		fmt.Fprintf(s.Out, "  %-8s %s\n", label, terminal.ShownText(fmt.Sprintf(format, args...)))
+		fmt.Fprintf(s.Out, "  %-8s %s\n", label, terminal.PrintableText(fmt.Sprintf(format, args...)))
 	}
 	row("taken", "%s, %s ago, on %s (%s), engine %s", words.Time(b.TakenAt), words.Age(s.Now(), b.TakenAt), p.Hostname, b.Address, cmp.Or(b.EngineVersion, "unknown"))
 	row("swarm", "%s, term %d, index %d", b.SwarmID, b.Raft.Term, b.Raft.Index)
@@ -344,7 +344,7 @@ func importIdentity(dir string) (recipient string, err error) {
 		return "", err
 	}
 	file := filepath.Join(dir, "identity.txt")
-	if recipient, err = encryption.Identity(file); err != nil {
+	if recipient, err = encryption.EnsureIdentityFile(file); err != nil {
 		return "", err
 	}
 	return recipient, atomicfile.SyncName(file)

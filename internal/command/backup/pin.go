@@ -35,7 +35,7 @@ func (s *Commands) Unpin(ctx context.Context, id string) error {
 func (s *Commands) changePin(
 	ctx context.Context, id, newState string, change func(context.Context, *repository.Repository, string) error,
 ) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	open, err := s.OpenRepositories(ctx, s.Repository, "")
 	if err != nil {

@@ -29,7 +29,7 @@ type removal struct {
 
 // RemoveBackup removes a backup for good, after a question. Without force it refuses one that may still be needed.
 func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) error {
-	ctx, stop := terminal.Interruptible(parent)
+	ctx, stop := terminal.CancelOnInterrupt(parent)
 	defer stop()
 	open, err := s.OpenRepositories(ctx, "", "") // a copy elsewhere tells whether this one is the last
 	if err != nil {
@@ -48,14 +48,14 @@ func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) e
 	}
 	b := &r.backup
 	fmt.Fprintf(s.Out, "This permanently removes backup %s from %s. It was taken %s ago%s.\n", b.ID,
-		describeRepositories(r.from), words.Age(s.Now(), b.Taken()), terminal.ShownText(r.words()))
+		describeRepositories(r.from), words.Age(s.Now(), b.Taken()), terminal.PrintableText(r.words()))
 	if !s.AutoApprove {
 		stop() // an interrupt ends the question, and the program
 		cluster := open.Config.Cluster.Name
 		if err := s.Confirm("Type the cluster's name to remove it: ", cluster, "Nothing was removed.", "-auto-approve"); err != nil {
 			return err
 		}
-		ctx, stop = terminal.Interruptible(parent)
+		ctx, stop = terminal.CancelOnInterrupt(parent)
 		defer stop()
 	}
 	for _, name := range r.from {
@@ -92,11 +92,11 @@ func (s *Commands) removeFrom(ctx context.Context, r *removal, repo *repository.
 		}
 		if full {
 			err := s.removeFromFullRepository(ctx, repo, &r.backup, lock.Options{Run: run, FindDead: true})
-			repo.NoteRemoval(ctx, id, state.AbsenceRemoved, err)
+			repo.RecordBackupRemoval(ctx, id, state.AbsenceRemoved, err)
 			return err
 		}
 		err := repo.Remove(ctx, id)
-		repo.NoteRemoval(ctx, id, state.AbsenceRemoved, err)
+		repo.RecordBackupRemoval(ctx, id, state.AbsenceRemoved, err)
 		if err != nil {
 			return err
 		}
@@ -164,7 +164,7 @@ func (r *removal) check(ctx context.Context) error {
 			lists = append(lists, state.Repository{Name: c.Name, Backups: list})
 		}
 	}
-	state.ShareDrills(lists)
+	state.PropagateDrillResults(lists)
 	for _, in := range lists {
 		for _, o := range in.Backups {
 			switch {

@@ -24,7 +24,7 @@ import (
 // ShowRows prints the row counts, across all backups, of the tables that match a name, and the command that restores
 // lost rows. Without a name, it prints the tables that have lost most of their rows.
 func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	open, err := s.OpenToRead(ctx, s.Repository)
 	if err != nil {
@@ -73,17 +73,17 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 		screen.TableHistory(h)
 	}
 	for i, h := range shown {
-		before, _, isBack := h.Loss()
+		before, _, isBack := h.LargestRowLoss()
 		if before == nil || isBack {
 			continue
 		}
 		hasSameCommand := func(o *view.TableHistory) bool {
-			other, _, isOtherBack := o.Loss()
+			other, _, isOtherBack := o.LargestRowLoss()
 			isStillLost := other != nil && !isOtherBack
-			return isStillLost && o.Source == h.Source && other.Last == before.Last
+			return isStillLost && o.Source == h.Source && other.LastBackup == before.LastBackup
 		}
 		if !slices.ContainsFunc(shown[i+1:], hasSameCommand) {
-			lastGood := lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.Last })
+			lastGood := lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.LastBackup })
 			screen.RestoreBeforeLoss(h, lastGood.Backup, s.Chdir, workspace.AsOfFlag(s.AsOf))
 		}
 	}
@@ -122,11 +122,11 @@ func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Con
 		h.HasAlarm = d.HasLostRows() && (h.HasAlarm || slices.Contains(d.LostTables, t.Mark))
 		isKnown[t.Mark] = true
 		if t == last.Table {
-			last.Last = backup
-			last.Backups++
+			last.LastBackup = backup
+			last.BackupCount++
 		} else {
-			h.Spans = append(h.Spans, view.RowSpan{Table: t, IsGone: isGone, IsRenamed: isRenamed, First: backup,
-				Last: backup, Backups: 1})
+			h.Spans = append(h.Spans, view.RowSpan{Table: t, IsGone: isGone, IsRenamed: isRenamed, FirstBackup: backup,
+				LastBackup: backup, BackupCount: 1})
 		}
 	}
 	for _, t := range c.Tables {
@@ -134,7 +134,7 @@ func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Con
 			r.unmatchedNames = append(r.unmatchedNames, t.Name)
 		} else if !isKnown[t.Mark] {
 			r.tables = append(r.tables, &view.TableHistory{Source: source, Database: *c,
-				Spans: []view.RowSpan{{Table: t, First: backup, Last: backup, Backups: 1}}})
+				Spans: []view.RowSpan{{Table: t, FirstBackup: backup, LastBackup: backup, BackupCount: 1}}})
 		}
 	}
 }
@@ -142,10 +142,10 @@ func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Con
 // looksRenamed reports whether a table that has disappeared between two backups was probably renamed: it had rows that
 // were meant to last, and their disappearance does not count as a loss. mark identifies the table.
 func looksRenamed(last view.RowSpan, mark string, before, after state.Contents) bool {
-	if last.Rows <= 0 || last.Transient || database.Named(after.Kind).IsCache {
+	if last.Rows <= 0 || last.Transient || database.KindByName(after.Kind).IsCache {
 		return false
 	}
-	return !slices.ContainsFunc(verdict.Drops(before, after), func(o verdict.Drop) bool { return o.Was.Mark == mark })
+	return !slices.ContainsFunc(verdict.FindRowDrops(before, after), func(o verdict.RowDrop) bool { return o.Was.Mark == mark })
 }
 
 // matchesTableName reports whether text is the table's name, with or without its database prefix. An empty text matches
@@ -161,7 +161,7 @@ func matchesTableName(text, name string) bool {
 func (r *rowSearch) historiesToShow() []*view.TableHistory {
 	losses := map[*view.TableHistory]view.RowSpan{}
 	list := lists.Filter(r.tables, func(h *view.TableHistory) bool {
-		before, after, isBack := h.Loss()
+		before, after, isBack := h.LargestRowLoss()
 		if before != nil {
 			losses[h] = *before
 		}
@@ -172,10 +172,10 @@ func (r *rowSearch) historiesToShow() []*view.TableHistory {
 			return true
 		}
 		isStillLost := before != nil && !isBack
-		return isStillLost && len(verdict.Drops(asContents(before), asContents(after))) > 0
+		return isStillLost && len(verdict.FindRowDrops(asContents(before), asContents(after))) > 0
 	})
 	slices.SortStableFunc(list, func(a, b *view.TableHistory) int {
-		return cmp.Or(cmp.Compare(losses[a].Last, losses[b].Last), cmp.Compare(losses[a].Rows, losses[b].Rows))
+		return cmp.Or(cmp.Compare(losses[a].LastBackup, losses[b].LastBackup), cmp.Compare(losses[a].Rows, losses[b].Rows))
 	})
 	return list
 }
@@ -195,7 +195,7 @@ func withChangedRows(list []specdiff.Object, first, second *state.Backup) []spec
 		change := specdiff.Changed
 		rows := specdiff.Field{Path: "rows", Was: was.RowsWords(), Is: now.RowsWords()}
 		switch {
-		case was.First != first.ID && hasRowCounts(first, h):
+		case was.FirstBackup != first.ID && hasRowCounts(first, h):
 			change, rows.Was = specdiff.Added, "0"
 		case now.IsGone:
 			change = specdiff.Removed

@@ -35,8 +35,8 @@ func TestTheBackupBeforeALossOfRows(t *testing.T) {
 			search.addBackup(&state.Backup{ID: strconv.Itoa(i), Data: []state.BackupData{d}})
 		}
 		got := ""
-		if before, _, _ := search.tables[0].Loss(); before != nil {
-			got = before.Last
+		if before, _, _ := search.tables[0].LargestRowLoss(); before != nil {
+			got = before.LastBackup
 		}
 		if got != want || len(search.tables) != 1 {
 			t.Errorf("%s: backup %q, want %q; %d tables", counts, got, want, len(search.tables))

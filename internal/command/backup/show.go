@@ -21,7 +21,7 @@ import (
 
 // ListBackups shows the backups of each repository.
 func (s *Commands) ListBackups(ctx context.Context, verbose bool) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	open, err := s.OpenRepositories(ctx, s.Repository, "")
 	if err != nil {
@@ -47,9 +47,9 @@ func (s *Commands) ListBackups(ctx context.Context, verbose bool) error {
 	if len(unlisted) == 0 {
 		defer s.SuggestAsOfOnce(ctx)
 	}
-	state.ShareDrills(list)
+	state.PropagateDrillResults(list)
 	if s.JSON {
-		return errors.Join(terminal.WriteLines(s.Out, list), errors.Join(unlisted...))
+		return errors.Join(terminal.WriteJSONLines(s.Out, list), errors.Join(unlisted...))
 	}
 	screen := terminal.ScreenOf(s.Out)
 	screen.Verbose = verbose
@@ -76,7 +76,7 @@ type ShowOptions struct {
 
 // ShowBackup shows what a backup contains.
 func (s *Commands) ShowBackup(ctx context.Context, opts ShowOptions, id string) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	open, err := s.OpenRepositories(ctx, s.Repository, "")
 	if err != nil {
@@ -115,14 +115,14 @@ func (s *Commands) ShowBackup(ctx context.Context, opts ShowOptions, id string) 
 		if len(secrets) > 0 {
 			shown.Revealed = inBase64(secrets)
 		}
-		return terminal.WriteLines(s.Out, shown)
+		return terminal.WriteJSONLines(s.Out, shown)
 	}
 	screen.Tables(shown.Backup)
 	if shown.NotOpened != "" {
 		fmt.Fprintf(s.Out, "  not decrypted: %s\n", shown.NotOpened)
 	}
 	for _, name := range slices.Sorted(maps.Keys(secrets)) {
-		fmt.Fprintf(s.Out, "  value of secret %s: %s\n", terminal.ShownText(name), terminal.ShownText(string(secrets[name])))
+		fmt.Fprintf(s.Out, "  value of secret %s: %s\n", terminal.PrintableText(name), terminal.PrintableText(string(secrets[name])))
 	}
 	return nil
 }

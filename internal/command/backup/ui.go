@@ -24,7 +24,7 @@ type UIOptions struct {
 
 // ServeUI serves the web interface for browsing backups until the command is interrupted.
 func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	if !ui.IsLoopback(opts.Listen) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not a loopback address", opts.Listen),
@@ -44,11 +44,11 @@ func (s *Commands) ServeUI(ctx context.Context, opts UIOptions) error {
 	page := ui.NewServer(store)
 	address := listener.Addr().String()
 	_, port, _ := net.SplitHostPort(address)
-	_, _ = fmt.Fprintf(s.Out, "http://%s%s\n", address, page.Path())
+	_, _ = fmt.Fprintf(s.Out, "http://%s%s\n", address, page.SecretPath())
 	_, _ = fmt.Fprintf(s.Err, "Anyone with this address can read your backups. Press Ctrl-C to stop.\n"+
 		"To open it from another machine, first run: ssh -L %s:%s THIS_MACHINE\n", port, address)
 	if !opts.NoBrowser {
-		openBrowser(ctx, "http://"+address+page.Ticket())
+		openBrowser(ctx, "http://"+address+page.SingleUsePath())
 	}
 	server := &http.Server{Handler: page, ReadHeaderTimeout: time.Minute,
 		BaseContext: func(net.Listener) context.Context { return ctx }}

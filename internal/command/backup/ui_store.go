@@ -77,11 +77,11 @@ func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 	isOld := !u.expiresAt.IsZero() && s.Now().After(u.expiresAt)
 	if u.hostsObserved == nil || isOld && mayRenew {
 		found := s.planner.Observer.ObserveRepositories(context.WithoutCancel(ctx))
-		u.overview = ui.Overview{Config: s.Config(), Repositories: found, Program: "requeen"}
+		u.overview = ui.Overview{Config: s.Config(), Repositories: found, CommandPrefix: "requeen"}
 		if s.Chdir != "" { // the command may be pasted in any directory
-			u.overview.Program = strings.TrimSpace(view.Typed(s.Config().Dir, ""))
+			u.overview.CommandPrefix = strings.TrimSpace(view.Typed(s.Config().Dir, ""))
 		}
-		u.overview.Program += workspace.AsOfFlag(s.AsOf)
+		u.overview.CommandPrefix += workspace.AsOfFlag(s.AsOf)
 		u.hostsObserved = make(chan struct{})
 		u.expiresAt = time.Time{}
 		u.searches = map[*repository.Repository]*repository.Search{}
@@ -107,7 +107,7 @@ func (u *uiStore) findIntactCopy(at ui.Place) (*repository.Repository, *state.Ba
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, r := range u.overview.Repositories {
-		b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == at.Backup && catalog.IsWhole(*b) })
+		b := lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == at.Backup && catalog.IsWhole(*b) })
 		if b != nil && b.Holds(at.Source) {
 			return u.catalog.Repositories[r.Name], b, *b.Source(at.Source), nil
 		}
@@ -131,7 +131,7 @@ func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {
 	if dir == u.cachedDir {
 		return u.cachedFiles, nil
 	}
-	list, err := search.Directory(ctx, b, d, dir.Path)
+	list, err := search.ListDirectory(ctx, b, d, dir.Path)
 	if errors.Is(err, repository.ErrNoDirectory) {
 		return nil, ui.ErrNoFolder
 	}
@@ -146,7 +146,7 @@ func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {
 	return u.cachedFiles, nil
 }
 
-func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.Found, err error) {
+func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.SearchResult, err error) {
 	dir, name := path.Split(strings.Trim(strings.ToLower(q.Text), "/"))
 	f := &fileSearch{dirSuffix: dir, versions: map[view.Version]*view.FoundFile{}}
 	accepts := nameMatcher(name)
@@ -175,9 +175,9 @@ func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.Found, err err
 			found.Versions = append(found.Versions, ui.Version{
 				File: ui.File{Name: v.Path, IsDirectory: v.IsDirectory, Size: v.Size,
 					Modified: time.Unix(v.Modified, 0)},
-				Place:   ui.Place{Backup: v.Last, Source: v.Source, Path: v.Path},
-				First:   v.First,
-				Backups: v.Backups,
+				Place:       ui.Place{Backup: v.LastBackup, Source: v.Source, Path: v.Path},
+				FirstBackup: v.FirstBackup,
+				BackupCount: v.BackupCount,
 			})
 		}
 	}
@@ -203,7 +203,7 @@ func (u *uiStore) WriteFolder(ctx context.Context, dir ui.Place, to io.Writer) e
 		return err
 	}
 	if dir.Path != "" && !d.File {
-		return repo.CopyChosen(ctx, b.ID, d, archive.NewChoice([]string{dir.Path}), to)
+		return repo.WriteSelectedFiles(ctx, b.ID, d, archive.NewSelection([]string{dir.Path}), to)
 	}
 	stream, err := repo.OpenSource(ctx, b.ID, d)
 	if err != nil {

@@ -112,7 +112,7 @@ func TestPageLeadsToFiles(t *testing.T) {
 
 func TestPageRefusesOtherAddresses(t *testing.T) {
 	for _, address := range []string{":8642", "0.0.0.0:8642", "[::]:8642"} {
-		if ds := terminal.Explain(new(Commands).ServeUI(t.Context(), UIOptions{Listen: address})); len(ds) != 1 || !strings.Contains(ds[0].Remedy, "ssh -L") {
+		if ds := terminal.ErrorDiagnostics(new(Commands).ServeUI(t.Context(), UIOptions{Listen: address})); len(ds) != 1 || !strings.Contains(ds[0].Remedy, "ssh -L") {
 			t.Errorf("%s: %v", address, ds)
 		}
 	}

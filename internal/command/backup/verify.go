@@ -24,13 +24,13 @@ import (
 // VerifyBackup checks a backup up to a level, or as far as the keys allow, and records the result. on is the node
 // for the level boot. readAll reads all data of incremental sources back, and not the day's share.
 func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readAll bool) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	if on != "" && level == "" {
 		level = state.LevelBoot
 	}
 	if levels := []string{state.LevelObjects, state.LevelRaft, state.LevelPlan, state.LevelBoot}; level != "" && !slices.Contains(levels, level) {
-		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no level %q", level), Remedy: words.OneOf(level, levels)}
+		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no level %q", level), Remedy: words.SuggestOneOf(level, levels)}
 	}
 	open, err := s.OpenRepositories(ctx, s.Repository, "")
 	if err != nil {
@@ -66,7 +66,7 @@ func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readA
 		unrecorded = open.RecordDrill(ctx, repo, b, *done.Drill)
 	}
 	if s.JSON {
-		err = terminal.WriteLines(s.Out, struct {
+		err = terminal.WriteJSONLines(s.Out, struct {
 			ID string `json:"id"`
 			verified
 			Unrecorded string `json:"not_recorded,omitempty"`
@@ -85,7 +85,7 @@ func (s *Commands) VerifyBackup(ctx context.Context, id, level, on string, readA
 // noteDamage notes with a backup what a check found damaged: else it counts on as one that can be restored, and others
 // are removed for it.
 func noteDamage(ctx context.Context, repo *repository.Repository, b state.Backup, now time.Time, found error) error {
-	if !errors.Is(found, repoerr.ErrDigest) || repository.IsMarked(found) || b.Problem != nil { // which every listing tells
+	if !errors.Is(found, repoerr.ErrDigest) || repository.IsRecordedResticDamage(found) || b.Problem != nil { // which every listing tells
 		return nil
 	}
 	here, err := os.Hostname()

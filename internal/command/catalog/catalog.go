@@ -44,12 +44,12 @@ func (o Catalog) All() (list []*repository.Repository) {
 func RepositoryOptions(cfg *schema.Config, r schema.Repository, journal string) repository.Options {
 	return repository.Options{Name: r.Name, URL: r.URL, AsOf: r.AsOf, Cluster: cfg.Cluster.Name,
 		Recipients: r.Recipients, Plaintext: r.Plaintext, IdentityFile: r.Identity,
-		VerifyKeys: r.VerifyKeys, SignKey: signKey(r), Seen: SeenRepositories(journal)}
+		VerifyKeys: r.VerifyKeys, SignKey: signKey(r), Seen: SeenRepositoriesDir(journal)}
 }
 
-// SeenRepositories returns the directory in which this machine records the file:// repositories that it has seen, or ""
+// SeenRepositoriesDir returns the directory in which this machine records the file:// repositories that it has seen, or ""
 // without a journal directory. The name can't collide with a cluster's, because no cluster's label begins with a dot.
-func SeenRepositories(journal string) string {
+func SeenRepositoriesDir(journal string) string {
 	if journal == "" {
 		return ""
 	}
@@ -68,8 +68,8 @@ func signKey(r schema.Repository) encryption.SignKey {
 	return k
 }
 
-// LooksEmptied reports whether a repository could be listed, but has no backups or a damaged one.
-func LooksEmptied(r state.Repository) bool {
+// MayHaveLostBackups reports whether a repository could be listed, but has no backups or a damaged one.
+func MayHaveLostBackups(r state.Repository) bool {
 	isDamaged := func(b state.Backup) bool { return b.Problem != nil }
 	return r.Problem == nil && (len(r.Backups) == 0 || slices.ContainsFunc(r.Backups, isDamaged))
 }

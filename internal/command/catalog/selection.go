@@ -24,12 +24,12 @@ var beginsID = regexp.MustCompile(`^([0-9a-f]*|[0-9]{8}T[0-9]*(Z(-[0-9a-f]*)?)?)
 // CheckLatest refuses a word that is no backup's ID and was probably meant to be latest or a time. before is what
 // stands in front of it where it is typed.
 func CheckLatest(typed, before string) error {
-	if _, isTime := state.TimeNamed(typed, time.Time{}); isTime || typed == "latest" || beginsID.MatchString(typed) {
+	if _, isTime := state.ParseBackupTime(typed, time.Time{}); isTime || typed == "latest" || beginsID.MatchString(typed) {
 		return nil
 	}
 	d := diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", typed), Detail: "Nothing was done.",
 		Remedy: `name it by its ID, as latest, or by a time: yesterday, 12h, 3d, 2026-03-10, "2026-03-10 14:00". To see all backups: requeen backup list`}
-	if word := words.Nearest(typed, []string{"latest", "yesterday"}); word != "" {
+	if word := words.NearestName(typed, []string{"latest", "yesterday"}); word != "" {
 		d.Remedy = fmt.Sprintf("Did you mean %s%s?", before, word)
 	}
 	return d
@@ -48,7 +48,7 @@ func (o Catalog) FindBackup(ctx context.Context, id string) (*repository.Reposit
 }
 
 // FindWhole finds a backup to read, and a whole copy of it where there is one. For wants, see [lineage.Selector.Select].
-func (o Catalog) FindWhole(ctx context.Context, id string, wants ...lineage.Want) (*repository.Repository, state.Backup, error) {
+func (o Catalog) FindWhole(ctx context.Context, id string, wants ...lineage.BackupPredicate) (*repository.Repository, state.Backup, error) {
 	copies, err := o.Find(ctx, id, false, wants...)
 	return o.BestCopy(copies, err, IsWhole)
 }
@@ -76,11 +76,11 @@ func (o Catalog) BestCopy(copies []lineage.Candidate, err error, isGood func(sta
 
 // Find returns the copies of one backup, in the order of the configuration. id is its ID, a unique prefix of that, its short ID,
 // "latest", or a time. A backup that is named by its ID is found also where another repository can't be listed.
-func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...lineage.Want) (copies []lineage.Candidate, err error) {
+func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...lineage.BackupPredicate) (copies []lineage.Candidate, err error) {
 	if err := CheckLatest(id, ""); err != nil {
 		return nil, err
 	}
-	before, isTime := state.TimeNamed(id, o.Now().Local())
+	before, isTime := state.ParseBackupTime(id, o.Now().Local())
 	isChosen := isTime || id == "latest"
 	var lists []state.Repository
 	var unlisted error
@@ -93,10 +93,10 @@ func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...line
 			lists, unlisted = append(lists, state.Repository{Name: r.Name, Backups: backups}), errors.Join(unlisted, err)
 		}
 	}
-	if o.OnLoss != nil && unlisted == nil && slices.ContainsFunc(lists, LooksEmptied) {
+	if o.OnLoss != nil && unlisted == nil && slices.ContainsFunc(lists, MayHaveLostBackups) {
 		o.OnLoss(ctx)
 	}
-	state.ShareDrills(lists)
+	state.PropagateDrillResults(lists)
 	if typed := id; isChosen {
 		if id, err = o.latest(lists, before, checks, wants); err != nil {
 			return nil, err
@@ -128,11 +128,11 @@ func (o Catalog) Find(ctx context.Context, id string, checks bool, wants ...line
 
 // latest returns the ID that "latest" means without a live swarm, and says which backups that passes over.
 // Unless before is zero, later backups do not count.
-func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool, wants []lineage.Want) (string, error) {
+func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool, wants []lineage.BackupPredicate) (string, error) {
 	selector := o.selector(lists)
 	if selector.Before = before; o.readsOneSource {
-		selector.Partial = func(b *state.Backup) bool {
-			return slices.ContainsFunc(wants, func(want lineage.Want) bool { return want(b) })
+		selector.AcceptsPartial = func(b *state.Backup) bool {
+			return slices.ContainsFunc(wants, func(want lineage.BackupPredicate) bool { return want(b) })
 		}
 	}
 	c, now := selector.Select(wants...), o.Now()
@@ -146,11 +146,11 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 		return refuse(diag.BackupUnread, unknown, "It may be "+b.ID+": "+words.Sentence(b.Problem.Text),
 			words.Sentence(b.Problem.Remedy)+" Or use the ID of a verified backup: requeen backup list")
 	case c.IsAmbiguous():
-		return refuse(diag.BackupUnfit, unknown, words.Capital(words.Sentence(c.Ambiguity())), "instead of latest, type the ID of the real swarm's backup")
+		return refuse(diag.BackupUnfit, unknown, words.Capital(words.Sentence(c.DescribeAmbiguity())), "instead of latest, type the ID of the real swarm's backup")
 	case c.Latest == nil: // no plan restores any, but the newest can still be shown, checked or read
-		for _, n := range c.Newer {
-			fault := lineage.Fault(n.Backup, now)
-			if fault != "" && slices.ContainsFunc(wants, func(want lineage.Want) bool { return want(n.Backup) }) {
+		for _, n := range c.NewerSkipped {
+			fault := lineage.UnusableReason(n.Backup, now)
+			if fault != "" && slices.ContainsFunc(wants, func(want lineage.BackupPredicate) bool { return want(n.Backup) }) {
 				fmt.Fprintf(o.Notes, "There is no usable backup. Using %s, though %s\n", n.Backup.ID, words.Sentence(words.Clause(fault)))
 				return n.Backup.ID, nil
 			}
@@ -164,10 +164,10 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 				o.Config.Cluster.Name), "to see all backups: requeen backup list")
 	}
 	latest := c.Latest.Backup
-	if at := slices.IndexFunc(c.Newer, func(n lineage.Candidate) bool { return lineage.Fault(n.Backup, now) != "" }); at >= 0 {
-		b := c.Newer[at].Backup
-		unusable := words.Sentence("Backup " + b.ID + " can't be used: " + words.Clause(lineage.Fault(b, now)))
-		if checks && lineage.Fault(b, b.TakenAt) != "" { // more is wrong with it than its date
+	if at := slices.IndexFunc(c.NewerSkipped, func(n lineage.Candidate) bool { return lineage.UnusableReason(n.Backup, now) != "" }); at >= 0 {
+		b := c.NewerSkipped[at].Backup
+		unusable := words.Sentence("Backup " + b.ID + " can't be used: " + words.Clause(lineage.UnusableReason(b, now)))
+		if checks && lineage.UnusableReason(b, b.TakenAt) != "" { // more is wrong with it than its date
 			return refuse(diag.BackupUnfit, "The newest backup is not the one that a restore would use", unusable,
 				fmt.Sprintf("instead of latest, type %s for the newest one, or %s for the one that a restore would use", b.ID, latest.ID))
 		}
@@ -176,14 +176,14 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 	if latest.IsSuspectOnlyForSources() {
 		fmt.Fprintf(o.Notes, "Backup %s has data that failed a drill: %s\n", latest.ID, words.Sentence(latest.Checked.Drill.Problem))
 	}
-	for _, other := range c.Others {
+	for _, other := range c.OnOtherBranches {
 		fmt.Fprintf(o.Notes, "Backup %s is from another branch of the swarm. Using %s.\n", other.Backup.ID, latest.ID)
 	}
 	lacks := func(n lineage.Candidate) bool {
-		return n.Backup.Backup == latest.Backup && lineage.Fault(n.Backup, now) == ""
+		return n.Backup.Backup == latest.Backup && lineage.UnusableReason(n.Backup, now) == ""
 	}
-	if at := slices.IndexFunc(c.Newer, lacks); at >= 0 && len(c.Others) == 0 {
-		fmt.Fprintln(o.Notes, passedOver(c.Newer[at].Backup, latest))
+	if at := slices.IndexFunc(c.NewerSkipped, lacks); at >= 0 && len(c.OnOtherBranches) == 0 {
+		fmt.Fprintln(o.Notes, passedOver(c.NewerSkipped[at].Backup, latest))
 	}
 	return latest.ID, nil
 }
@@ -215,8 +215,8 @@ func (o Catalog) selector(lists []state.Repository) lineage.Selector {
 }
 
 // byGrade returns the wants for a source of data, the best copy first. held returns the source's ID in a backup, or "".
-func byGrade(held func(*state.Backup) string) (wants []lineage.Want) {
-	for _, grade := range lineage.Grades {
+func byGrade(held func(*state.Backup) string) (wants []lineage.BackupPredicate) {
+	for _, grade := range lineage.CopyQualityTests {
 		wants = append(wants, func(b *state.Backup) bool { return grade(b, held(b)) })
 	}
 	return wants

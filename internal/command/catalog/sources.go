@@ -71,7 +71,7 @@ func looselyMatchesSource(name string, d *state.BackupData) bool {
 		name = path.Clean(name)
 	}
 	written, _, _ := strings.Cut(d.Name, "@")
-	return name == written || name == state.SourceSubject(d.Name)
+	return name == written || name == state.SourceVolumeOrPath(d.Name)
 }
 
 // SourceIn returns the single volume, directory or file in a backup that matches name. It returns an error if there is

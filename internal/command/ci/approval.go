@@ -86,7 +86,7 @@ func (r *Runner) findApprover(
 		switch {
 		case approval.User == pull.Author:
 			rejections = append(rejections, approval.User+" is the author.")
-		case approval.Commit != pull.Head:
+		case approval.Commit != pull.HeadCommit:
 			rejections = append(rejections, approval.User+" approved another commit.")
 		case approval.At.Before(c.ShownAt):
 			rejections = append(rejections, approval.User+" approved before these effects were shown.")

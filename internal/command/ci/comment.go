@@ -47,7 +47,7 @@ func (c *comment) hasAppliedConfiguration() bool {
 // showedPlanBeforeMerge reports whether the comment has the plan of the pull request's last commit, and already had it
 // at the time of the merge, if there was one.
 func (c *comment) showedPlanBeforeMerge(pull forge.PullRequest) bool {
-	if c.Commit != pull.Head || c.ShownAt.IsZero() || c.planMarkdown == "" {
+	if c.Commit != pull.HeadCommit || c.ShownAt.IsZero() || c.planMarkdown == "" {
 		return false
 	}
 	return pull.MergedAt.IsZero() || !pull.MergedAt.Before(c.ShownAt)
@@ -79,11 +79,11 @@ func (r *Runner) findComment(ctx context.Context, number int64) (*comment, error
 		switch {
 		case c == nil:
 		case c.Status != "":
-			hasOwnAuthentic = hasOwnAuthentic || found.IsOwn
+			hasOwnAuthentic = hasOwnAuthentic || found.IsByCIAccount
 			if !c.WrittenAt.Before(current.WrittenAt) {
 				current = c
 			}
-		case found.IsOwn && !hasOwnAuthentic:
+		case found.IsByCIAccount && !hasOwnAuthentic:
 			current = c
 		}
 	}

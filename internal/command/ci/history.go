@@ -19,7 +19,7 @@ const (
 // recentMerges returns the pull requests that were recently merged into the default branch, newest first.
 func (r *Runner) recentMerges(ctx context.Context) ([]forge.PullRequest, error) {
 	merged, err := r.Forge.RecentlyMerged(ctx)
-	merged = lists.Filter(merged, func(p forge.PullRequest) bool { return p.Target == r.defaultBranch })
+	merged = lists.Filter(merged, func(p forge.PullRequest) bool { return p.TargetBranch == r.defaultBranch })
 	slices.SortStableFunc(merged, func(a, b forge.PullRequest) int { return b.MergedAt.Compare(a.MergedAt) })
 	return merged, err
 }

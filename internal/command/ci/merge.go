@@ -68,7 +68,7 @@ func (r *Runner) applyMerge(ctx context.Context, pull forge.PullRequest) error {
 		return err
 	}
 	var reviewed review.Effects
-	if c.Commit == pull.Head {
+	if c.Commit == pull.HeadCommit {
 		reviewed = c.Effects
 	}
 	hasStarted := c.claimedStatus().hasApplyStarted()

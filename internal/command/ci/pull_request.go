@@ -18,7 +18,7 @@ func (r *Runner) planPullRequest(ctx context.Context) error {
 	if !isCurrent {
 		return err
 	}
-	if pull.Target != r.defaultBranch {
+	if pull.TargetBranch != r.defaultBranch {
 		r.logf("This pull request is only validated, since its target is not %s.", r.defaultBranch)
 		return Validate(ctx, r.Cluster).Err()
 	}
@@ -65,10 +65,10 @@ func (r *Runner) planPullRequest(ctx context.Context) error {
 // fetchCurrentPullRequest fetches the job's pull request. isCurrent reports whether it is still open and has no newer
 // commit, so that the job may write its comment.
 func (r *Runner) fetchCurrentPullRequest(ctx context.Context) (pull forge.PullRequest, isCurrent bool, err error) {
-	if pull, err = r.Forge.PullRequest(ctx, r.Job.Number); err != nil {
+	if pull, err = r.Forge.PullRequest(ctx, r.Job.PullRequestNumber); err != nil {
 		return pull, false, err
 	}
-	isCurrent = pull.IsOpen && pull.Head == r.Job.Commit
+	isCurrent = pull.IsOpen && pull.HeadCommit == r.Job.Commit
 	if !isCurrent {
 		r.logf("The pull request is closed or has a newer commit, so this job does not update the comment.")
 	}

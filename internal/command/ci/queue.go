@@ -13,8 +13,8 @@ func (r *Runner) checkQueuedPullRequest(ctx context.Context) error {
 	if err := Validate(ctx, r.Cluster).Err(); err != nil {
 		return err
 	}
-	pull, err := r.Forge.PullRequest(ctx, r.Job.Number)
-	if err != nil || pull.Target != r.defaultBranch {
+	pull, err := r.Forge.PullRequest(ctx, r.Job.PullRequestNumber)
+	if err != nil || pull.TargetBranch != r.defaultBranch {
 		return err
 	}
 	c, err := r.findComment(ctx, pull.Number)
@@ -36,7 +36,7 @@ func (r *Runner) checkQueuedPullRequest(ctx context.Context) error {
 // mayHaveEffects reports whether the plan of a pull request's last commit has a request or effects. If the comment
 // does not show that plan, the changed files decide.
 func (r *Runner) mayHaveEffects(ctx context.Context, pull forge.PullRequest, c *comment) (bool, error) {
-	if c.Status == statusPlanned && c.Commit == pull.Head {
+	if c.Status == statusPlanned && c.Commit == pull.HeadCommit {
 		return len(c.Request) > 0 || c.hasEffects(), nil
 	}
 	if files, err := r.findRequestFiles(ctx, pull.Number); err != nil || len(files) > 0 {

@@ -147,5 +147,5 @@ func (r *Runner) readRequest(files []string) (Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parseRequest(string(savedtext.Plain(data)))
+	return parseRequest(string(savedtext.ToUTF8(data)))
 }

@@ -97,7 +97,7 @@ func onEachForge(t *testing.T, test func(*team)) {
 
 func (w *team) job(event forge.Event, p *apitest.Pull) (err error) {
 	env := w.Environment(event, p, "/checkout")
-	if w.runner.Job, err = forge.Detect(func(name string) string { return env[name] }); err != nil {
+	if w.runner.Job, err = forge.DetectJob(func(name string) string { return env[name] }); err != nil {
 		w.t.Fatal(err)
 	}
 	if w.runner.Forge, err = forge.Connect(w.runner.Job, apitest.Token, io.Discard); err != nil {

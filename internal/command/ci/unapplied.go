@@ -35,7 +35,7 @@ func (m unappliedMerge) mayHaveChangesIn(p *Plan) bool {
 		return false
 	}
 	reviewed := m.comment.record
-	if m.hasRequest || !reviewed.listsAllChangesOf(m.pull.Head) {
+	if m.hasRequest || !reviewed.listsAllChangesOf(m.pull.HeadCommit) {
 		return true
 	}
 	return slices.ContainsFunc(reviewed.Effects.Changes, func(old review.Change) bool {

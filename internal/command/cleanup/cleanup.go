@@ -26,7 +26,7 @@ import (
 // CleanHosts deletes what recoveries left on the nodes, or on all if none is named. withoutCopy includes what
 // may exist nowhere else.
 func (s *Cleaner) CleanHosts(ctx context.Context, nodes []string, withoutCopy bool) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	if err := s.Open(); err != nil {
 		return err
@@ -136,7 +136,7 @@ func (l leftovers) write(out io.Writer) error {
 			status.Holder
 		}{"volume_holder", h})
 	}
-	return terminal.WriteLines(out, lines...)
+	return terminal.WriteJSONLines(out, lines...)
 }
 
 // removeLeftovers takes the cluster's lock, and those of the repositories that hold the
@@ -230,7 +230,7 @@ func (r remover) holder(ctx context.Context, h status.Holder) error {
 
 func (r remover) removed(line map[string]any, text string) error {
 	if r.s.JSON {
-		return terminal.WriteLines(r.s.Out, line)
+		return terminal.WriteJSONLines(r.s.Out, line)
 	}
 	_, err := fmt.Fprintln(r.s.Out, text)
 	return err

@@ -53,9 +53,9 @@ type drillRun struct {
 	drillRequest
 	driller         *Driller
 	previousProblem *drillProblem // the result of the previous attempt, which stands if the next attempt can't start
-	contents        *drill.DrillContents
-	rowComparisons  map[databaseKey]drill.Comparison
-	subject         *drill.DrillSubject
+	contents        *drill.BackupApplications
+	rowComparisons  map[databaseKey]drill.RowComparison
+	subject         *drill.Selection
 	sandbox         *host.Sandbox
 	checker         *healthcheck.Checker // checks the workloads in the sandbox
 	sandboxEffects  *effects.World       // reaches only the sandbox
@@ -72,7 +72,7 @@ func (s *Driller) drillApplication(ctx context.Context, request drillRequest) (s
 		d.setResult(readProblem(err))
 		return d.proof, ctx.Err()
 	}
-	d.proof.Fingerprint = d.contents.Subject(request.Application).Fingerprint(request.Path, request.Text)
+	d.proof.Fingerprint = d.contents.SelectForDrill(request.Application).Fingerprint(request.Path, request.Text)
 	// The applications that this one forwards to (upstreams) are started only after a failure, because most proxies
 	// start without them, and name every application on the server.
 	for upstreams := d.attempt(ctx, nil); upstreams != nil; {
@@ -85,8 +85,8 @@ func (s *Driller) drillApplication(ctx context.Context, request drillRequest) (s
 // attempt runs the drill in a new sandbox, together with the given upstream applications. It returns nil when the drill
 // is finished, or a longer list of upstreams for another attempt.
 func (d *drillRun) attempt(ctx context.Context, upstreams []string) []string {
-	d.subject = d.contents.Subject(d.Application, upstreams...)
-	d.rowComparisons = map[databaseKey]drill.Comparison{}
+	d.subject = d.contents.SelectForDrill(d.Application, upstreams...)
+	d.rowComparisons = map[databaseKey]drill.RowComparison{}
 	if obstacle := d.problemBeforeStart(); obstacle != nil {
 		d.setResult(cmp.Or(d.previousProblem, obstacle))
 		return nil
@@ -123,25 +123,25 @@ func (d *drillRun) missingUpstreams(ctx context.Context, found *drillProblem) (n
 		return nil
 	}
 	for _, w := range found.failedWorkloads {
-		if len(w.Without) > 0 {
+		if len(w.DeniedHostResources) > 0 {
 			continue
 		}
 		networkErrors := lists.Filter(found.log, networkErrorPattern.MatchString)
-		names = append(names, d.sandboxEffects.Drills.Upstreams(ctx, d.proof.Node, d.contents, w, networkErrors)...)
+		names = append(names, d.sandboxEffects.Drills.FindUpstreamApplications(ctx, d.proof.Node, d.contents, w, networkErrors)...)
 	}
 	return lists.Filter(names, func(name string) bool {
-		return !slices.Contains(d.startedApplications(), name) && len(d.contents.Subject(name).NotStarted) == 0
+		return !slices.Contains(d.startedApplications(), name) && len(d.contents.SelectForDrill(name).NotStarted) == 0
 	})
 }
 
 // readBackupContents decrypts a backup, and returns the applications that a drill can start from it.
 func (s *Driller) readBackupContents(
 	ctx context.Context, repository string, b state.Backup,
-) (*drill.DrillContents, error) {
+) (*drill.BackupApplications, error) {
 	if err := s.Open(); err != nil {
 		return nil, err
 	}
-	return s.cachingEffects().Drills.DrillContents(ctx, repository, b)
+	return s.cachingEffects().Drills.ReadBackupApplications(ctx, repository, b)
 }
 
 // printProgress prints a line of progress, unless the output is JSON. A scheduled drill prints it only in verbose mode.
@@ -188,7 +188,7 @@ func (d *drillRun) startSandbox(ctx context.Context) (err error) {
 	}
 	d.printProgress("Starting %s from backup %s (%s) in a sandbox on %s …", words.List(d.startedApplications()), b.ID,
 		words.DecimalSize(bytes), d.proof.Node)
-	for _, note := range d.subject.Without {
+	for _, note := range d.subject.OmittedMounts {
 		d.printProgress("  %s", note)
 	}
 	// The sandbox takes this node's hostname, because a volume's name may contain it.
@@ -197,8 +197,8 @@ func (d *drillRun) startSandbox(ctx context.Context) (err error) {
 			return held.Kind == state.DataVolume && held.Node == n.Name
 		})
 	})
-	options := host.SandboxOptions{Service: declared.Engine.Service, Hostname: origin.Hostname, Bytes: bytes,
-		Restic: slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() })}
+	options := host.SandboxOptions{EngineUnit: declared.Engine.Service, Hostname: origin.Hostname, ExpectedBytes: bytes,
+		NeedsRestic: slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() })}
 	began := time.Now()
 	if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil && time.Since(began) > slowStartThreshold {
 		if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil {
@@ -214,7 +214,7 @@ func (d *drillRun) startSandbox(ctx context.Context) (err error) {
 
 // startedApplications returns the names of the applications whose workloads the drill starts.
 func (d *drillRun) startedApplications() []string {
-	return lists.Set(lists.Map(d.subject.Workloads, func(w drill.DrillWorkload) string { return w.Owner }))
+	return lists.Set(lists.Map(d.subject.Workloads, func(w drill.Workload) string { return w.ApplicationName }))
 }
 
 // sandboxConfig returns a configuration whose only node replaces all nodes of a backup. It has no hooks, schedule or
@@ -267,7 +267,7 @@ func (d *drillRun) newSandboxPlanner() *planning.Planner {
 	b.Kind = state.KindRegular
 	b.Epoch, b.ParentEpoch = "", ""
 	b.Only, b.Suspect, b.Checked = nil, nil, nil
-	images := lists.Map(d.subject.Workloads, func(w drill.DrillWorkload) string { return w.Image })
+	images := lists.Map(d.subject.Workloads, func(w drill.Workload) string { return w.Image })
 	cfg := sandboxConfig(d.driller.Config(), b, d.Repository, d.proof.Node)
 	planner := planning.NewPlanner(d.driller.InSandbox(cfg, d.sandbox.Pool(), &b))
 	planner.AssumeImagesAbsent(images) // a sandbox can't reach a registry
@@ -280,7 +280,7 @@ func (d *drillRun) restore(ctx context.Context) *drillProblem {
 	ws := planner.Workspace
 	d.checker = healthcheck.NewChecker(ws, planner.Observer, planner.Interrupts)
 	d.sandboxEffects = effects.New(ws.Effects())
-	request := planning.Request{Restore: d.Backup.ID, Only: d.subject.Parts, SkipBackup: true, IsQuiet: true}
+	request := planning.Request{Restore: d.Backup.ID, Only: d.subject.OnlySelectors, SkipBackup: true, IsQuiet: true}
 	planned, err := planner.Plan(ctx, planning.Basis{}, request)
 	p := planned.Plan
 	if err == nil && len(p.Unmet) > 0 {
@@ -289,10 +289,10 @@ func (d *drillRun) restore(ctx context.Context) *drillProblem {
 	if err != nil {
 		return notJudged("its restore can't be planned: %s", workspace.DescribeError(err))
 	}
-	for _, held := range d.contents.Subject(d.Application).Backup.Data {
+	for _, held := range d.contents.SelectForDrill(d.Application).Backup.Data {
 		if held.Image != nil && d.provedFingerprint == d.proof.Fingerprint {
 			// If the node can't provide the image, the restore downloads it from the repository.
-			_ = d.driller.cachingEffects().Restores.LendImage(ctx, d.proof.Node, held.Image.ID, d.sandboxEffects.Restores)
+			_ = d.driller.cachingEffects().Restores.CopyImageToSandbox(ctx, d.proof.Node, held.Image.ID, d.sandboxEffects.Restores)
 		}
 	}
 	journal, err := privatedir.New(ctx, "drill")

@@ -29,7 +29,7 @@ func (s *Driller) DrillBackup(ctx context.Context, id string, o Options) error {
 	if err := o.validate(); err != nil {
 		return err
 	}
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	open, err := s.OpenRepositories(ctx, s.Repository, "")
 	if err != nil {
@@ -53,7 +53,7 @@ func (s *Driller) DrillBackup(ctx context.Context, id string, o Options) error {
 	unrecorded := open.RecordDrill(ctx, repo, b, drill)
 	defer o.Report(ctx, repo, b, drill)
 	if s.JSON {
-		err = terminal.WriteLines(s.Out, struct {
+		err = terminal.WriteJSONLines(s.Out, struct {
 			ID string `json:"id"`
 			state.Drill
 			Unrecorded string `json:"not_recorded,omitempty"`
@@ -100,7 +100,7 @@ func Failure(cfg *schema.Config, b state.Backup, drill state.Drill) error {
 	}
 	for _, db := range drill.Databases() {
 		if !db.Started && db.Untried == "" {
-			return diag.Diagnostic{Severity: diag.Error, Summary: view.DrilledDatabase(db),
+			return diag.Diagnostic{Severity: diag.Error, Summary: view.DescribeDrilledDatabase(db),
 				Detail: "Its output with the data of backup " + b.ID + ": " + diag.Hide(db.Said),
 				Remedy: "if the database needs its service's settings or modules, a drill can't check it. " +
 					"Otherwise make a new backup now, and test that one: requeen apply -backup"}

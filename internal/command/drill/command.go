@@ -74,14 +74,14 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 	}
 	available := contents.Applications()
 	for _, part := range o.Only {
-		if !state.Includes([]string{part}, available...) {
+		if !state.IncludesApplication([]string{part}, available...) {
 			return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " does not hold " + part,
 				Detail: "It holds " + cmp.Or(words.Few(available, 50), "no application") + ".",
-				Remedy: words.DidYouMean(part, state.ApplicationParts(available),
+				Remedy: words.DidYouMean(part, state.ApplicationIDs(available),
 					"name one of those, or another backup: requeen backup list")}
 		}
 	}
-	names := lists.Filter(available, func(name string) bool { return state.Includes(o.Only, name) })
+	names := lists.Filter(available, func(name string) bool { return state.IncludesApplication(o.Only, name) })
 	if o.Keep && len(names) > 1 {
 		return errKeepNeedsOneApplication
 	}
@@ -127,13 +127,13 @@ func (s *Driller) printResult(p DrillLine) (status error) {
 	}
 	text = fmt.Sprintf("%s %s.\nIt was restored from backup %s in %s.", p.Application, text, p.Backup,
 		words.Span(p.Took.Round(time.Second)))
-	if p.Result != state.Proved {
-		verb := map[string]string{state.ProofFailed: "failed", state.NotJudged: "could not be judged in"}[p.Result]
+	if p.Result != state.ProofPassed {
+		verb := map[string]string{state.ProofFailed: "failed", state.ProofInconclusive: "could not be judged in"}[p.Result]
 		text = fmt.Sprintf("%s %s the drill of backup %s: %s", p.Application, verb, p.Backup, words.Sentence(p.Reason))
 		status = terminal.ExitStatus(diag.ExitError)
 	}
 	if s.JSON {
-		return cmp.Or(terminal.WriteLines(s.Out, p), status)
+		return cmp.Or(terminal.WriteJSONLines(s.Out, p), status)
 	}
 	text = strings.Join(append([]string{text}, p.Log...), "\n  ")
 	if p.Result == state.ProofFailed {
@@ -155,10 +155,10 @@ func (s *Driller) printResult(p DrillLine) (status error) {
 func (d *drillRun) forwardPorts(ctx context.Context) error {
 	line := DrillLine{Proof: d.proof}
 	// If the sandbox does not answer, the drill's result already says why.
-	listening, _ := d.sandboxEffects.Drills.Listening(ctx, d.proof.Node)
+	listening, _ := d.sandboxEffects.Drills.ListeningPorts(ctx, d.proof.Node)
 	for _, w := range d.subject.Workloads {
 		for _, port := range listening[w.ID()] {
-			address, err := host.Forward(ctx, d.dialer(w.Name, port))
+			address, err := host.ForwardLocalPort(ctx, d.dialer(w.Name, port))
 			if err != nil {
 				return err
 			}
@@ -179,6 +179,6 @@ func (d *drillRun) forwardPorts(ctx context.Context) error {
 		return status
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: "The test copy has stopped",
-		Detail: words.Sentence(words.Capital(d.sandbox.Shortage())),
+		Detail: words.Sentence(words.Capital(d.sandbox.DescribeResourceShortage())),
 		Remedy: "start it again, or choose another node: -on NODE"}
 }

@@ -33,29 +33,29 @@ import (
 
 // drillProblem is the reason why a drill did not prove an application. A nil *drillProblem means that the drill passed.
 type drillProblem struct {
-	result          string                // state.ProofFailed or state.NotJudged
-	reason          string                // stored unencrypted, so it must not contain log lines or file names
-	isCertain       bool                  // the sandbox can't have caused the failure
-	isIncomplete    bool                  // a part of the application is missing from the backup
-	failedWorkloads []drill.DrillWorkload // the workloads that failed
+	result          string           // state.ProofFailed or state.ProofInconclusive
+	reason          string           // stored unencrypted, so it must not contain log lines or file names
+	isCertain       bool             // the sandbox can't have caused the failure
+	isIncomplete    bool             // a part of the application is missing from the backup
+	failedWorkloads []drill.Workload // the workloads that failed
 	log             []string
 }
 
 func notJudged(format string, args ...any) *drillProblem {
-	return &drillProblem{result: state.NotJudged, reason: fmt.Sprintf(format, args...)}
+	return &drillProblem{result: state.ProofInconclusive, reason: fmt.Sprintf(format, args...)}
 }
 
 func certainFailure(reason string, log ...string) *drillProblem {
 	return &drillProblem{result: state.ProofFailed, reason: reason, isCertain: true, log: log}
 }
 
-func workloadFailure(reason string, culprits ...drill.DrillWorkload) *drillProblem {
+func workloadFailure(reason string, culprits ...drill.Workload) *drillProblem {
 	return &drillProblem{result: state.ProofFailed, reason: reason, failedWorkloads: culprits}
 }
 
 func isBackupDamage(err error) bool {
 	return errors.Is(err, repoerr.ErrDigest) || errors.As(err, new(*contents.DamagedError)) ||
-		terminal.Explain(err)[0].Code == diag.BackupDamaged
+		terminal.ErrorDiagnostics(err)[0].Code == diag.BackupDamaged
 }
 
 // readProblem converts an error from reading a backup. Damage is a certain failure, and any other error leaves the
@@ -70,12 +70,12 @@ func readProblem(err error) *drillProblem {
 // problemBeforeStart returns a problem that is evident from the backup alone, without starting a sandbox, or nil.
 func (d *drillRun) problemBeforeStart() *drillProblem {
 	switch s := d.subject; {
-	case len(s.Missing) > 0:
-		return &drillProblem{result: state.ProofFailed, reason: "the backup does not contain " + words.Some(s.Missing),
+	case len(s.MissingFromBackup) > 0:
+		return &drillProblem{result: state.ProofFailed, reason: "the backup does not contain " + words.Some(s.MissingFromBackup),
 			isCertain: true, isIncomplete: true}
-	case len(s.Unstored) > 0:
+	case len(s.RegistryOnlyImages) > 0:
 		return notJudged(`a drill can't reach a registry, and the backup does not hold %s. `+
-			`To store all images: applications { images = "all" }`, words.Some(s.Unstored))
+			`To store all images: applications { images = "all" }`, words.Some(s.RegistryOnlyImages))
 	case slices.Contains(d.startedApplications(), d.Application):
 		return nil
 	case len(s.NotStarted) > 0:
@@ -86,16 +86,16 @@ func (d *drillRun) problemBeforeStart() *drillProblem {
 
 // restoreProblem converts the error of a failed restore in the sandbox to the drill's problem.
 func (d *drillRun) restoreProblem(ctx context.Context, err error) *drillProblem {
-	diagnostic := terminal.Explain(err)[0]
+	diagnostic := terminal.ErrorDiagnostics(err)[0]
 	notBack, hasFinished := errors.AsType[*apply.NotBackError](err)
-	down := lists.Filter(d.subject.Workloads, func(w drill.DrillWorkload) bool {
+	down := lists.Filter(d.subject.Workloads, func(w drill.Workload) bool {
 		isSame := func(o journal.Workload) bool {
-			return o.Name == w.Name && (o.Node != "") == (w.Kind == state.ContainerPart)
+			return o.Name == w.Name && (o.Node != "") == (w.Kind == state.ContainerIDKind)
 		}
 		return hasFinished && slices.ContainsFunc(notBack.Down, isSame)
 	})
 	found := workloadFailure("its restore did not finish")
-	switch names := lists.Map(down, func(w drill.DrillWorkload) string { return w.Name }); {
+	switch names := lists.Map(down, func(w drill.Workload) string { return w.Name }); {
 	case diagnostic.Code == diag.ServicesDown && len(down) > 0:
 		found = workloadFailure(words.Some(names)+words.Plural(len(names), " does", " do")+" not start", down...)
 	case hasFinished && len(notBack.Members) > 0:
@@ -178,8 +178,8 @@ func (d *drillRun) retryCheck(
 }
 
 // pendingCheckFor returns the health check for a workload in the sandbox, which requires one running replica.
-func (d *drillRun) pendingCheckFor(w drill.DrillWorkload) state.Debt {
-	if w.Kind == state.ContainerPart {
+func (d *drillRun) pendingCheckFor(w drill.Workload) state.Debt {
+	if w.Kind == state.ContainerIDKind {
 		// The restore has already compared the container's health while it waited.
 		return state.Debt{Name: w.Name, Node: d.proof.Node, MayBeUnhealthy: true}
 	}
@@ -190,7 +190,7 @@ func (d *drillRun) pendingCheckFor(w drill.DrillWorkload) state.Debt {
 // and that the expected page is served. It returns the first problem, or nil.
 func (d *drillRun) checkApplication(ctx context.Context) *drillProblem {
 	findings, unlisted := d.checker.JudgeOnce(ctx, lists.Map(d.subject.Workloads, d.pendingCheckFor))
-	listening, err := d.sandboxEffects.Drills.Listening(ctx, d.proof.Node)
+	listening, err := d.sandboxEffects.Drills.ListeningPorts(ctx, d.proof.Node)
 	if err := errors.Join(unlisted, err); err != nil {
 		return notJudged("the sandbox does not answer: %s", workspace.DescribeError(err))
 	}
@@ -215,7 +215,7 @@ func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *dr
 	if d.Path == "" && d.Text == "" {
 		return nil
 	}
-	own := lists.Filter(d.subject.Workloads, func(w drill.DrillWorkload) bool { return w.Owner == d.Application })
+	own := lists.Filter(d.subject.Workloads, func(w drill.Workload) bool { return w.ApplicationName == d.Application })
 	found := workloadFailure("no port serves the expected page")
 	for _, w := range own {
 		for _, port := range listening[w.ID()] {
@@ -285,17 +285,17 @@ func fetchPage(ctx context.Context, dial func(context.Context) (net.Conn, error)
 // reviewResult returns the final problem of an attempt, or nil. It adds the failed workloads' logs, and changes the
 // result to "not judged" if the sandbox may have caused a failure, or if the application started from suspect data.
 func (d *drillRun) reviewResult(ctx context.Context, found *drillProblem) *drillProblem {
-	suspect := lists.Pointer(d.subject.Backup.Data, (*state.BackupData).IsSuspect)
+	suspect := lists.FindPointer(d.subject.Backup.Data, (*state.BackupData).IsSuspect)
 	if found == nil && suspect != nil {
 		return notJudged("it starts, but its copy of %s is at risk (%s)", suspect.ID(), diag.DataShrunk)
 	}
 	logs := map[string][]string{}
 	if found != nil {
-		if shortage := d.sandbox.Shortage(); shortage != "" {
+		if shortage := d.sandbox.DescribeResourceShortage(); shortage != "" {
 			return notJudged("%s", shortage)
 		}
 		for _, w := range found.failedWorkloads {
-			logs[w.Name] = d.sandboxEffects.Drills.LastLines(ctx, d.proof.Node, w.Name)
+			logs[w.Name] = d.sandboxEffects.Drills.LastLogLines(ctx, d.proof.Node, w.Name)
 		}
 	}
 	return discountSandboxCauses(found, logs, d.subject.NotStarted)
@@ -322,8 +322,8 @@ func discountSandboxCauses(found *drillProblem, logs map[string][]string, notSta
 		prefixed := lists.Map(logs[w.Name], func(line string) string { return w.Name + " | " + line })
 		found.log = append(found.log, prefixed...)
 		switch {
-		case len(w.Without) > 0:
-			sandboxCauses = append(sandboxCauses, w.Name+" may need "+words.Some(w.Without))
+		case len(w.DeniedHostResources) > 0:
+			sandboxCauses = append(sandboxCauses, w.Name+" may need "+words.Some(w.DeniedHostResources))
 		case w.IsDatabase:
 			found.isCertain = true
 		case len(notStarted) > 0:
@@ -333,7 +333,7 @@ func discountSandboxCauses(found *drillProblem, logs map[string][]string, notSta
 		}
 	}
 	if len(sandboxCauses) == len(found.failedWorkloads) {
-		found.result = state.NotJudged
+		found.result = state.ProofInconclusive
 		found.reason += ": " + words.Some(lists.Set(sandboxCauses))
 	}
 	return found
@@ -343,7 +343,7 @@ func discountSandboxCauses(found *drillProblem, logs map[string][]string, notSta
 func (d *drillRun) setResult(found *drillProblem) {
 	p := &d.proof
 	if found == nil {
-		p.Result = state.Proved
+		p.Result = state.ProofPassed
 		p.Checked = d.describeCheckedContent()
 		p.Took = d.driller.Now().Sub(p.At).Round(time.Millisecond)
 		return

@@ -21,8 +21,8 @@ import (
 )
 
 func TestTheSandboxExcusesOnlyItsOwnFailures(t *testing.T) {
-	var web, db, proxy, worker drill.DrillWorkload
-	web.Name, db.Name, db.IsDatabase, proxy.Without = "web", "db", true, []string{"/var/run/docker.sock"}
+	var web, db, proxy, worker drill.Workload
+	web.Name, db.Name, db.IsDatabase, proxy.DeniedHostResources = "web", "db", true, []string{"/var/run/docker.sock"}
 	logs := map[string][]string{"web": {"getaddrinfo EAI_AGAIN private"}, "db": {"private: network is unreachable"}}
 	for name, c := range map[string]struct {
 		found      *drillProblem
@@ -31,12 +31,12 @@ func TestTheSandboxExcusesOnlyItsOwnFailures(t *testing.T) {
 		isCertain  bool
 	}{
 		"a crash":                 {workloadFailure("down", worker), nil, state.ProofFailed, false},
-		"the internet":            {workloadFailure("down", web), nil, state.NotJudged, false},
-		"the socket":              {workloadFailure("down", proxy), nil, state.NotJudged, false},
+		"the internet":            {workloadFailure("down", web), nil, state.ProofInconclusive, false},
+		"the socket":              {workloadFailure("down", proxy), nil, state.ProofInconclusive, false},
 		"a crashed neighbour":     {workloadFailure("down", web, worker), nil, state.ProofFailed, false},
 		"a database":              {workloadFailure("down", web, db), []string{"vpn"}, state.ProofFailed, true},
-		"a privileged neighbour":  {workloadFailure("down", worker), []string{"vpn"}, state.NotJudged, false},
-		"only a part was started": {nil, []string{"vpn"}, state.NotJudged, false},
+		"a privileged neighbour":  {workloadFailure("down", worker), []string{"vpn"}, state.ProofInconclusive, false},
+		"only a part was started": {nil, []string{"vpn"}, state.ProofInconclusive, false},
 	} {
 		if got := discountSandboxCauses(c.found, logs, c.notStarted); got.result != c.result || got.isCertain != c.isCertain || strings.Contains(got.reason, "private") {
 			t.Errorf("%s: %+v", name, got)
@@ -75,25 +75,25 @@ func TestABackupWithUnreadDataHasNotPassed(t *testing.T) {
 }
 
 func TestRuinedDataProveNothing(t *testing.T) {
-	d := drillRun{subject: &drill.DrillSubject{Backup: state.Backup{Data: []state.BackupData{{Kind: state.DataVolume, Name: "db"}}}}}
+	d := drillRun{subject: &drill.Selection{Backup: state.Backup{Data: []state.BackupData{{Kind: state.DataVolume, Name: "db"}}}}}
 	if got := d.reviewResult(t.Context(), nil); got != nil {
 		t.Errorf("a good copy: %+v", got)
 	}
 	d.subject.Backup.Data[0].Suspect = "has 0 of 900 rows left"
-	if got := d.reviewResult(t.Context(), nil); got == nil || got.result != state.NotJudged {
+	if got := d.reviewResult(t.Context(), nil); got == nil || got.result != state.ProofInconclusive {
 		t.Errorf("a ruined copy: %+v", got)
 	}
 }
 
 func TestFailedRestoreIsJudgedWhateverItsWords(t *testing.T) {
-	workload := func(kind, name string) drill.DrillWorkload {
-		return drill.DrillWorkload{Kind: kind, Application: state.Application{Name: name}}
+	workload := func(kind, name string) drill.Workload {
+		return drill.Workload{Kind: kind, Application: state.Application{Name: name}}
 	}
-	d := drillRun{subject: &drill.DrillSubject{Workloads: []drill.DrillWorkload{
+	d := drillRun{subject: &drill.Selection{Workloads: []drill.Workload{
 		workload("service", "db"), workload("container", "db"), workload("service", "web"), workload("container", "cache")}}}
 	found := d.restoreProblem(t.Context(), &apply.RunError{Diag: diag.Diagnostic{Code: diag.ServicesDown, Detail: "Service web does not run"},
 		Err: &apply.NotBackError{Down: []journal.Workload{{Name: "db"}, {Name: "cache", Node: "m1"}}}})
-	if ids := lists.Map(found.failedWorkloads, drill.DrillWorkload.ID); found.result != state.ProofFailed || !slices.Equal(ids, []string{"service.db", "container.cache"}) {
+	if ids := lists.Map(found.failedWorkloads, drill.Workload.ID); found.result != state.ProofFailed || !slices.Equal(ids, []string{"service.db", "container.cache"}) {
 		t.Errorf("%s because of %q", found.result, ids)
 	}
 }
@@ -108,9 +108,9 @@ func TestOnlyFailedLookupsCountAsOffline(t *testing.T) {
 }
 
 func TestAProofNamesOnlyComparedContent(t *testing.T) {
-	compared := map[databaseKey]drill.Comparison{{application: "carts"}: {Keys: 500}, {application: "empty"}: {}, {application: "shop"}: {Tables: 1}}
+	compared := map[databaseKey]drill.RowComparison{{application: "carts"}: {Keys: 500}, {application: "empty"}: {}, {application: "shop"}: {Tables: 1}}
 	for want, own := range map[string][]string{"": {"empty"}, "1 table and 500 keys of carts": {"shop", "carts"}} {
-		d := drillRun{drillRequest: drillRequest{Application: own[0], Path: "/"}, subject: &drill.DrillSubject{Own: own}, rowComparisons: compared}
+		d := drillRun{drillRequest: drillRequest{Application: own[0], Path: "/"}, subject: &drill.Selection{RequiredApplications: own}, rowComparisons: compared}
 		if got := d.describeCheckedContent(); got != want {
 			t.Errorf("%v: %q", own, got)
 		}

@@ -15,7 +15,7 @@ import (
 // that know their peers by address can't find each other in a sandbox, as their logs will show, so the failure is not
 // certain.
 func (d *drillRun) storeMemberProblem(members []string) *drillProblem {
-	isMember := func(w drill.DrillWorkload) bool { return slices.Contains(members, w.Name) }
+	isMember := func(w drill.Workload) bool { return slices.Contains(members, w.Name) }
 	culprits := lists.Filter(d.subject.Workloads, isMember)
 	for i := range culprits {
 		culprits[i].IsDatabase = false
@@ -32,7 +32,7 @@ func (d *drillRun) storeMemberProblem(members []string) *drillProblem {
 func (d *drillRun) dataWithoutPartialMemberships() []state.BackupData {
 	data := slices.Clone(d.subject.Backup.Data)
 	for _, store := range d.Backup.ReplicatedStores() {
-		started := lists.Filter(d.subject.Workloads, func(w drill.DrillWorkload) bool {
+		started := lists.Filter(d.subject.Workloads, func(w drill.Workload) bool {
 			return slices.ContainsFunc(store,
 				func(held *state.BackupData) bool { return held.AsMember().Service == w.Name })
 		})
@@ -43,7 +43,7 @@ func (d *drillRun) dataWithoutPartialMemberships() []state.BackupData {
 			len(started), store.Size())
 		for i := range data {
 			if store.Has(data[i].ID()) {
-				data[i].Member = &state.Membership{Label: state.NoStore}
+				data[i].Member = &state.Membership{Label: state.NoReplicatedStore}
 			}
 		}
 	}

@@ -19,7 +19,7 @@ func (s *Driller) recordProof(ctx context.Context, repo *repository.Repository, 
 	isOutdated := slices.ContainsFunc(backups, func(b state.Backup) bool {
 		isGood := b.Kind == state.KindRegular && b.Problem == nil && len(b.Suspect) == 0
 		isNewer := b.ID > p.Backup && b.UploadedAt.Before(p.At.Add(-p.Took))
-		return isGood && isNewer && state.Includes(b.Only, p.Application)
+		return isGood && isNewer && state.IncludesApplication(b.Only, p.Application)
 	})
 	p.Spent = 0
 	if isOutdated {

@@ -24,7 +24,7 @@ type rowCheck struct {
 // planRowCheck adds the steps that compare row counts to a restore's plan, and returns the port that runs them. If the
 // application has no database clients, it returns the unchanged plan and nil.
 func (d *drillRun) planRowCheck(p *plan.Plan, abort context.CancelCauseFunc) (*plan.Plan, ports.Drill) {
-	c := &rowCheck{drillRun: d, clients: d.subject.Clients(), abort: abort}
+	c := &rowCheck{drillRun: d, clients: d.subject.DatabaseClients(), abort: abort}
 	if len(c.clients) == 0 {
 		return p, nil
 	}
@@ -35,7 +35,7 @@ func (d *drillRun) planRowCheck(p *plan.Plan, abort context.CancelCauseFunc) (*p
 }
 
 func (c *rowCheck) HoldClients(ctx context.Context) error {
-	return c.abortOnError(c.sandboxEffects.Drills.HoldServices(ctx, c.shape, c.clients))
+	return c.abortOnError(c.sandboxEffects.Drills.BlockServiceStarts(ctx, c.shape, c.clients))
 }
 
 // CheckRows compares the row counts while the clients are held back. SQLite files, and servers that can't be counted
@@ -46,7 +46,7 @@ func (c *rowCheck) CheckRows(ctx context.Context) {
 }
 
 func (c *rowCheck) StartClients(ctx context.Context) error {
-	err := c.sandboxEffects.Drills.HoldServices(ctx, c.shape, nil)
+	err := c.sandboxEffects.Drills.BlockServiceStarts(ctx, c.shape, nil)
 	if err == nil && len(c.containers) > 0 {
 		// The restore reports each container that is not running.
 		_, err = c.sandboxEffects.Scaling.StartContainers(ctx, c.shape, c.containers)
@@ -73,14 +73,14 @@ func (d *drillRun) compareRowCounts(ctx context.Context, skippedKind string) *dr
 			}
 			key := databaseKey{held.Application, held.ID(), db.Kind, db.Name}
 			if _, isCounted := d.rowComparisons[key]; !isCounted {
-				c, err := d.sandboxEffects.Drills.CheckContents(ctx, d.proof.Node, held, db)
+				c, err := d.sandboxEffects.Drills.CompareRestoredRows(ctx, d.proof.Node, held, db)
 				if err != nil {
-					return &drillProblem{result: state.NotJudged, reason: "the tables of " + held.ID() +
+					return &drillProblem{result: state.ProofInconclusive, reason: "the tables of " + held.ID() +
 						" can't be counted", log: []string{workspace.DescribeError(err)}}
 				}
 				d.rowComparisons[key] = c
 			}
-			if lack := d.rowComparisons[key].Lack; lack != "" {
+			if lack := d.rowComparisons[key].MissingRowsMessage; lack != "" {
 				return workloadFailure(lack) // not certain, because the backup counted the rows after it copied the data
 			}
 		}
@@ -92,7 +92,7 @@ func (d *drillRun) compareRowCounts(ctx context.Context, skippedKind string) *dr
 // or returns "". The content of upstream applications does not count.
 func (d *drillRun) describeCheckedContent() string {
 	var parts []string
-	for _, name := range d.subject.Own {
+	for _, name := range d.subject.RequiredApplications {
 		counts, owner := map[string]int{}, ""
 		if name != d.Application {
 			owner = " of " + name

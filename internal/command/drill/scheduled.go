@@ -42,18 +42,18 @@ func (s *Driller) DrillDueApplications(
 		mayCompare := isFirst || len(fingerprints) > 0
 		return mayCompare && (last.Fingerprint == "" || last.Fingerprint != fingerprints[last.Application])
 	}
-	next := func() (verdict.Turn, bool) {
+	next := func() (verdict.ScheduledDrill, bool) {
 		outcome.At = s.Now()
 		v := outcome.Verdict()
 		for i, a := range v.Applications {
 			v.Applications[i].Bytes = sizes[a.Name]
 		}
-		return v.NextTurn(v.Cluster.Declared, v.Cluster.Observed, block.Name, s.Now().Local(), end, hasChanged)
+		return v.NextDrill(v.Cluster.Declared, v.Cluster.Observed, block.Name, s.Now().Local(), end, hasChanged)
 	}
 	if _, found := next(); !found {
 		return false, nil
 	}
-	defer process.SetOOMScore(os.Getpid(), process.OOMRun)()
+	defer process.SetOOMScore(os.Getpid(), process.OOMScoreScheduledRun)()
 	if err := atomicfile.Write(s.DrillMarkerPath(block.Name), nil); err != nil {
 		return false, err
 	}
@@ -75,14 +75,14 @@ func (s *Driller) DrillDueApplications(
 	// If the backup can't be read, each drill reports the error.
 	if contents, err := driller.readBackupContents(ctx, repo.Name(), b); err == nil {
 		for _, name := range contents.Applications() {
-			subject, page := contents.Subject(name), block.Expectation(name)
+			subject, page := contents.SelectForDrill(name), block.Expectation(name)
 			sizes[name] = subject.Bytes
 			fingerprints[name] = subject.Fingerprint(page.Path, page.Text)
 		}
 	}
 	var passed []string
 	for turn, found := next(); found; turn, found = next() {
-		p := state.Proof{Application: turn.Application, Backup: b.ID, At: s.Now(), Result: state.NotJudged,
+		p := state.Proof{Application: turn.Application, Backup: b.ID, At: s.Now(), Result: state.ProofInconclusive,
 			Reason: undecryptableReason}
 		if p.Reason == "" {
 			if p, err = driller.runScheduledDrill(ctx, repo, b, turn, p, end); err != nil {
@@ -93,7 +93,7 @@ func (s *Driller) DrillDueApplications(
 		switch {
 		case p.Checked != "":
 			passed = append(passed, p.Application+" is proved ("+p.Checked+")")
-		case p.Result == state.Proved:
+		case p.Result == state.ProofPassed:
 			passed = append(passed, p.Application+" starts")
 		default:
 			s.Printf("Drill of %s: %s: %s\n", p.Application, strings.ReplaceAll(p.Result, "_", " "), p.Reason)
@@ -120,13 +120,13 @@ func isFirstBackupOfDay(st *state.State, b state.Backup) bool {
 // runScheduledDrill runs one drill within its time limit. It first stores a placeholder result that uses up the day's
 // time budget, so that a drill which kills its run is not repeated at once.
 func (s *Driller) runScheduledDrill(
-	ctx context.Context, repo *repository.Repository, b state.Backup, turn verdict.Turn,
+	ctx context.Context, repo *repository.Repository, b state.Backup, turn verdict.ScheduledDrill,
 	placeholder state.Proof, end time.Time,
 ) (state.Proof, error) {
 	block := s.Config().Backup(b.Backup)
 	placeholder.Reason = "its drill is still running, or was interrupted"
 	placeholder.Spent = block.DrillBudget.Time
-	placeholder.Bytes = min(turn.Bytes, turn.MostBytes)
+	placeholder.Bytes = min(turn.Bytes, turn.MaxBytes)
 	if err := repo.RecordProof(ctx, placeholder); err != nil {
 		return placeholder, err
 	}
@@ -137,11 +137,11 @@ func (s *Driller) runScheduledDrill(
 	defer budget.Stop()
 	p, err := s.drillApplication(limited, drillRequest{
 		Backup: b, Repository: repo.Name(), Application: turn.Application, Path: page.Path, Text: page.Text,
-		budgetTimer: budget, maxBytes: turn.MostBytes, provedFingerprint: turn.Proved,
+		budgetTimer: budget, maxBytes: turn.MaxBytes, provedFingerprint: turn.PassedFingerprint,
 	})
-	if err != nil && p.Result != state.Proved {
+	if err != nil && p.Result != state.ProofPassed {
 		p = placeholder
-		p.Reason, p.Postponed = turn.Timeout, turn.Postpones
+		p.Reason, p.Postponed = turn.TimeoutReason, turn.PostponesOnTimeout
 	}
 	p.At, p.Spent = placeholder.At, s.Now().Sub(placeholder.At)
 	return p, ctx.Err()
@@ -153,7 +153,7 @@ func (s *Driller) withRunKey() *Driller {
 	cfg := *s.Config()
 	cfg.Repositories = lists.Map(cfg.Repositories, func(r schema.Repository) schema.Repository {
 		if r.Identity == "" || planning.IdentityProblem(r) != "" {
-			r.Identity = encryption.RunIdentity
+			r.Identity = encryption.EphemeralIdentityPath
 		}
 		return r
 	})

@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Name returns an unused name for the block of a swarm node that the configuration does not declare yet.
-func Name(cfg *schema.Config, n state.SwarmNode) string {
+// UnusedNodeName returns an unused name for the block of a swarm node that the configuration does not declare yet.
+func UnusedNodeName(cfg *schema.Config, n state.SwarmNode) string {
 	name := nameOf(n)
 	for k := 2; cfg.Node(name) != nil; k++ {
 		name = fmt.Sprintf("%s-%d", nameOf(n), k)
@@ -16,9 +16,9 @@ func Name(cfg *schema.Config, n state.SwarmNode) string {
 	return name
 }
 
-// Login returns the likely connection to a swarm node that the configuration does not declare yet: the node's address,
+// GuessConnection returns the likely connection to a swarm node that the configuration does not declare yet: the node's address,
 // with the login of the most similar declared node. The SSH host is empty if the swarm knows no address.
-func Login(cfg *schema.Config, n state.SwarmNode) schema.Connection {
+func GuessConnection(cfg *schema.Config, n state.SwarmNode) schema.Connection {
 	model := mostSimilarNode(cfg, n)
 	like := model.Connection
 	target := schema.Target{User: like.SSH.User, Host: new(maker).address(n, state.Host{})}
@@ -32,10 +32,10 @@ func Login(cfg *schema.Config, n state.SwarmNode) schema.Connection {
 	return c
 }
 
-// OtherPort returns the SSH port to try if the node does not answer on the connection that Login returns. 0 means ssh's
+// FallbackSSHPort returns the SSH port to try if the node does not answer on the connection that Login returns. 0 means ssh's
 // default port.
-func OtherPort(cfg *schema.Config, n state.SwarmNode) int {
-	if Login(cfg, n).SSH.Port != 0 {
+func FallbackSSHPort(cfg *schema.Config, n state.SwarmNode) int {
+	if GuessConnection(cfg, n).SSH.Port != 0 {
 		return 0
 	}
 	return mostSimilarNode(cfg, n).Connection.SSH.Port
@@ -67,8 +67,8 @@ func loginSimilarity(declared schema.Node, n state.SwarmNode) int {
 	return rank
 }
 
-// Node returns a configuration that declares only the node n, whose host h was observed through the connection c.
-func Node(name string, n state.SwarmNode, h state.Host, c schema.Connection) Adopted {
+// SingleNodeConfig returns a configuration that declares only the node n, whose host h was observed through the connection c.
+func SingleNodeConfig(name string, n state.SwarmNode, h state.Host, c schema.Connection) Adopted {
 	m := &maker{in: Input{From: c, FromID: n.ID, Hosts: map[string]state.Host{n.ID: h}},
 		out: Adopted{Config: &schema.Config{}, Comments: map[string]string{}, IDs: map[string]string{}}}
 	m.node(name, n)

@@ -25,10 +25,10 @@ func TestAddedNodeIsReachedLikeTheOthers(t *testing.T) {
 		{[]schema.Node{local, forwarded, direct}, schema.Target{User: "ops", Host: "10.0.0.9", Port: 2222}, "sudo", "w1-2"},
 	} {
 		cfg := &schema.Config{Nodes: c.nodes}
-		if other := initialize.OtherPort(cfg, joined); (other == 2201) != (len(c.nodes) == 2) {
+		if other := initialize.FallbackSSHPort(cfg, joined); (other == 2201) != (len(c.nodes) == 2) {
 			t.Errorf("beside %d nodes, the other port is %d", len(c.nodes), other)
 		}
-		if login, name := initialize.Login(cfg, joined), initialize.Name(cfg, joined); login.SSH != c.want || login.Become != c.become || name != c.name {
+		if login, name := initialize.GuessConnection(cfg, joined), initialize.UnusedNodeName(cfg, joined); login.SSH != c.want || login.Become != c.become || name != c.name {
 			t.Errorf("beside %d nodes: %s with %+v", len(c.nodes), name, login)
 		}
 	}

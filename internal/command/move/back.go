@@ -40,12 +40,12 @@ func (c *cutOverRun) StopNew(ctx context.Context, m *state.Move) error {
 		}
 	}
 	if !m.Whole {
-		err = errors.Join(c.oldSwarm.Stop(ctx, m, reached, c.noteSaveFailure, c.printErrorNote), c.drainNewNodes(ctx, m))
+		err = errors.Join(c.oldSwarm.StopWorkloads(ctx, m, reached, c.noteSaveFailure, c.printErrorNote), c.drainNewNodes(ctx, m))
 	}
 	for _, name := range reached {
 		at := ports.Shape{Cluster: view.Config().Cluster.Name, Node: name, Token: max(locking.HighestToken(st), 1),
 			Host: *st.Host(name)}
-		err = errors.Join(err, c.mover.swarmEffects(view, c.swarmID).Vacate(ctx, m, at))
+		err = errors.Join(err, c.mover.swarmEffects(view, c.swarmID).ClearTargetNode(ctx, m, at))
 	}
 	if m.Whole && err == nil {
 		c.releaseVolumeHolders(ctx, view, reached)
@@ -108,9 +108,9 @@ func (c *cutOverRun) StartOld(ctx context.Context, m *state.Move) (err error) {
 	}
 	if !m.Whole {
 		originalConstraints := func(s state.MovedService) []string { return s.Constraints }
-		err = errors.Join(err, c.oldSwarm.PlaceServices(ctx, m, originalConstraints))
+		err = errors.Join(err, c.oldSwarm.SetPlacementConstraints(ctx, m, originalConstraints))
 	}
-	err = errors.Join(err, c.oldSwarm.ResetServices(ctx, m), c.oldSwarm.NameServices(ctx, m, m.Origins()))
+	err = errors.Join(err, c.oldSwarm.RevertImagesAndVolumes(ctx, m), c.oldSwarm.SetServiceHostnames(ctx, m, m.Origins()))
 	if err != nil {
 		return err
 	}

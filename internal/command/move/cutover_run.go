@@ -20,13 +20,13 @@ import (
 // cutOverRun implements CutOverSteps on real clusters, and holds the state of one command's cut-over.
 type cutOverRun struct {
 	*stageRunner
-	recordView    *clusterView // observes the swarm that stores the move's record, which is the old swarm
-	oldSwarm      shape.Side   // acts on the old swarm
-	swarmID       string       // the same before and after the move
-	approvedPlan  *plan.Plan   // the plan that the user approved
-	digest        string       // the digest of the approved plan
-	approvedCodes []string     // the RQ codes that the user approved
-	sink          apply.Sink   // receives the JSON events; nil for text output
+	recordView    *clusterView    // observes the swarm that stores the move's record, which is the old swarm
+	oldSwarm      shape.MoveSwarm // acts on the old swarm
+	swarmID       string          // the same before and after the move
+	approvedPlan  *plan.Plan      // the plan that the user approved
+	digest        string          // the digest of the approved plan
+	approvedCodes []string        // the RQ codes that the user approved
+	sink          apply.Sink      // receives the JSON events; nil for text output
 
 	offNodes []string // the new nodes that don't answer, and that the user has confirmed to be switched off
 
@@ -103,7 +103,7 @@ func (s *mover) runCutOver(ctx context.Context, job execution.Job) error {
 
 // Record implements CutOverSteps.
 func (c *cutOverRun) Record(ctx context.Context, m *state.Move) error {
-	return c.oldSwarm.Record(ctx, m)
+	return c.oldSwarm.WriteMoveRecord(ctx, m)
 }
 
 // checkNotInterrupted returns apply.ErrInterrupted if the command has been interrupted, and otherwise nil.
@@ -140,7 +140,7 @@ func (c *cutOverRun) beginStep(kind plan.Kind) {
 }
 
 func (c *cutOverRun) emitStep(event apply.EventType) {
-	if s := lists.Pointer(c.approvedPlan.Steps, func(s *plan.Step) bool { return s.Kind == c.currentStep }); s != nil {
+	if s := lists.FindPointer(c.approvedPlan.Steps, func(s *plan.Step) bool { return s.Kind == c.currentStep }); s != nil {
 		c.emit(apply.Event{Type: event, Step: s.ID, Kind: string(s.Kind), Node: s.Node})
 	}
 }

@@ -57,7 +57,7 @@ func (c *cutOverRun) finish(ctx context.Context, m *state.Move, digest string) e
 	remedies := lists.Map(tasks, func(h plan.Hazard) string { return h.Remedy })
 	c.emit(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(remedies, " ")})
 	if !view.JSON {
-		view.Screen(view.Out).Outcome(text)
+		view.Screen(view.Out).MoveOutcome(text)
 		c.mover.addTasks(tasks...)
 	}
 	if err != nil {
@@ -237,7 +237,7 @@ func (c *cutOverRun) explainFailure(m *state.Move, err error) error {
 // cause, except those that recommend requeen apply or requeen status, which apply only outside a move.
 func moveError(summary string, cause error, remedy string) diag.Diagnostic {
 	var details []string
-	causes := terminal.Explain(cause)
+	causes := terminal.ErrorDiagnostics(cause)
 	if interrupt.Is(cause) {
 		causes = diag.Diagnostics{{Summary: "The run was interrupted"}}
 	}

@@ -85,7 +85,7 @@ func (c *cutOverRun) CatchUp(ctx context.Context) (*state.Move, error) {
 	if m, err = c.replanApprovedMove(ctx); err != nil { // the copy may have taken hours
 		return nil, err
 	}
-	return m, cmp.Or(c.oldSwarm.ReadContainers(ctx, m), c.checkNotInterrupted())
+	return m, cmp.Or(c.oldSwarm.ReadRestartPolicies(ctx, m), c.checkNotInterrupted())
 }
 
 // incompleteDatabases returns the moving databases whose copies in a backup are incomplete because their servers were
@@ -153,7 +153,7 @@ func (c *cutOverRun) StopOld(ctx context.Context, m *state.Move) (string, error)
 		c.printNote("stopping the applications on " + words.Some(m.Origins()))
 		c.stoppedAt = c.viewBefore.Now()
 		onSaveFailure := func(name string, cause error) error { return c.handleSaveFailure(seen, m, name, cause) }
-		return c.oldSwarm.Stop(ctx, m, m.Origins(), onSaveFailure, c.printErrorNote)
+		return c.oldSwarm.StopWorkloads(ctx, m, m.Origins(), onSaveFailure, c.printErrorNote)
 	})
 	if err != nil {
 		return "", err
@@ -169,7 +169,7 @@ func (c *cutOverRun) StopOld(ctx context.Context, m *state.Move) (string, error)
 		return "", errors.New("the last backup was made before the applications were stopped")
 	}
 	// The restart policies are changed only now, so that the backup contains the original ones.
-	if err := c.oldSwarm.HoldContainers(ctx, m); err != nil {
+	if err := c.oldSwarm.DisableContainerRestarts(ctx, m); err != nil {
 		return "", err
 	}
 	return b.ID, cmp.Or(c.checkOldNodesStopped(ctx, m), c.checkNotInterrupted())
@@ -203,7 +203,7 @@ func (c *cutOverRun) printErrorNote(err error) { c.printNote(err.Error()) }
 // happen after a deployment or a reboot.
 func (c *cutOverRun) checkOldNodesStopped(ctx context.Context, m *state.Move) error {
 	for _, node := range m.Origins() {
-		running, err := c.oldSwarm.Running(ctx, node)
+		running, err := c.oldSwarm.RunningContainers(ctx, node)
 		if err != nil {
 			return err
 		}
@@ -260,7 +260,7 @@ func (c *cutOverRun) StartNew(ctx context.Context, m *state.Move) (err error) {
 		homes, err = c.redirectTasksToNewNodes(ctx, m)
 	}
 	if err == nil {
-		err = swarm.NameServices(ctx, m, m.Targets())
+		err = swarm.SetServiceHostnames(ctx, m, m.Targets())
 	}
 	if err == nil {
 		err = swarm.StartServices(ctx, m, homes)
@@ -276,7 +276,7 @@ func (c *cutOverRun) StartNew(ctx context.Context, m *state.Move) (err error) {
 
 // recoverSwarm creates the new swarm from the move's last backup, or continues an interrupted attempt. It restores the
 // backup only onto empty hosts, because an existing swarm may have accepted writes.
-func (c *cutOverRun) recoverSwarm(ctx context.Context, m *state.Move) (shape.Side, error) {
+func (c *cutOverRun) recoverSwarm(ctx context.Context, m *state.Move) (shape.MoveSwarm, error) {
 	swarm := c.mover.swarmEffects(c.viewAfter, c.swarmID)
 	isFinished, err := c.resumeInterruptedStage(ctx, document.StageRestore, m)
 	if isFinished || err != nil {
@@ -321,8 +321,8 @@ func (c *cutOverRun) redirectTasksToNewNodes(ctx context.Context, m *state.Move)
 	if err != nil {
 		return nil, err
 	}
-	return homes, c.oldSwarm.PlaceServices(ctx, m, func(s state.MovedService) []string {
-		return placement.AfterMove(m, st, s.Constraints, targets)
+	return homes, c.oldSwarm.SetPlacementConstraints(ctx, m, func(s state.MovedService) []string {
+		return placement.ConstraintsAfterMove(m, st, s.Constraints, targets)
 	})
 }
 
@@ -360,7 +360,7 @@ func (c *cutOverRun) RetireOld(ctx context.Context, m *state.Move) error {
 	}
 	c.beginStep(plan.RetireOld)
 	if len(m.Applications) > 0 {
-		return c.oldSwarm.SetContainersAside(ctx, m)
+		return c.oldSwarm.RenameSourceContainers(ctx, m)
 	}
 	if err := c.removeSchedules(ctx, c.recordView, m.Origins()); err != nil {
 		return err
@@ -374,7 +374,7 @@ func (c *cutOverRun) RetireOld(ctx context.Context, m *state.Move) error {
 	}
 	arrival := state.Move{ID: m.ID, Phase: state.MoveDone, Epoch: st.Swarm.Epoch, Whole: true, IsArrival: true,
 		Block: m.Block, Nodes: m.Nodes}
-	return c.mover.swarmEffects(c.viewAfter, c.swarmID).Record(ctx, &arrival)
+	return c.mover.swarmEffects(c.viewAfter, c.swarmID).WriteMoveRecord(ctx, &arrival)
 }
 
 // removeSchedules removes the cluster's schedules from the named nodes. It skips nodes that can't be reached.

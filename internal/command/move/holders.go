@@ -30,7 +30,7 @@ func (c *cutOverRun) releaseVolumeHolders(ctx context.Context, view *clusterView
 		if !dockerAnswers(st, h.Name) {
 			continue
 		}
-		isUnneeded := func(o state.Holder) bool {
+		isUnneeded := func(o state.HolderOwner) bool {
 			return (slices.Contains(nodes, h.Name) || o.Restore != "") && !swarm.KeepsStopped(o)
 		}
 		owners, err := scaler.ListHolders(ctx, h.Name)

@@ -81,10 +81,10 @@ func (s *mover) addTasks(hazards ...plan.Hazard) {
 }
 
 // swarmEffects returns the effects that act on the given swarm through the nodes of a view.
-func (s *mover) swarmEffects(v *clusterView, swarmID string) shape.Side {
+func (s *mover) swarmEffects(v *clusterView, swarmID string) shape.MoveSwarm {
 	options := v.Effects()
-	options.OnHostname = func(kept engine.KeptHostname) { s.addTasks(execution.HostnameTask(kept)) }
-	return effects.New(options).Shapes.Side(swarmID)
+	options.OnHostname = func(kept engine.DataHostnameNotice) { s.addTasks(execution.HostnameTask(kept)) }
+	return effects.New(options).Shapes.SwarmForMove(swarmID)
 }
 
 // clusterView is a workspace for one configuration of a move: the source cluster, the target cluster, or the nodes of both.

@@ -18,7 +18,7 @@ import (
 // contain a secret.
 func (s *Notifier) ReportConfigError(name, on string, isScheduled bool, given schema.Options, cause error) {
 	cluster, block := schema.SalvageNotify(".", given, name)
-	ds := terminal.Explain(cause)
+	ds := terminal.ErrorDiagnostics(cause)
 	first := slices.IndexFunc(ds, func(d diag.Diagnostic) bool { return d.Severity == diag.Error })
 	if block == nil || first < 0 {
 		return
@@ -34,5 +34,5 @@ func (s *Notifier) ReportConfigError(name, on string, isScheduled bool, given sc
 		remedy = "Install the schedule again: requeen apply"
 	}
 	reason := fmt.Sprintf("its configuration can't be used. On %s: %s", cmp.Or(on, machine), mistake)
-	s.sendNotifications([]runNotification{{block, verdict.Unloaded(cluster, name, reason, remedy, s.Now()), false}})
+	s.sendNotifications([]runNotification{{block, verdict.ResultOfConfigFailure(cluster, name, reason, remedy, s.Now()), false}})
 }

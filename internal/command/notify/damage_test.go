@@ -16,8 +16,8 @@ func TestNotifyDamage(t *testing.T) {
 	earlier := n.backup()
 	earlier.ID = "20260228T031012Z-abcdef"
 	n.result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{earlier}}}}
-	n.result.Damage = append(n.result.Damage, repository.Finding{Repository: "offsite", Node: "w1", Cause: "a pack is missing",
-		Backups: map[string]state.Damage{earlier.ID: {Sources: []string{"volume.shop_db"}}}})
+	n.result.Damage = append(n.result.Damage, repository.DamageFinding{Repository: "offsite", Node: "w1", Cause: "a pack is missing",
+		DamageByBackup: map[string]state.Damage{earlier.ID: {Sources: []string{"volume.shop_db"}}}})
 	n.run(nil, n.backup())
 	n.expect("Stored data of w1 is damaged in repository \"offsite\"\nA pack is missing. That affects volume.shop_db in 1 backup.\nThe new backup is intact.", true)
 	n.result.Made = nil
@@ -27,7 +27,7 @@ func TestNotifyDamage(t *testing.T) {
 
 func TestAPartialTraceDoesNotRuleOutLoss(t *testing.T) {
 	for _, isPartial := range []bool{true, false} {
-		text := assessment.DamageDetail(repository.Finding{Cause: "a pack has changed", IsPartial: isPartial})
+		text := assessment.DamageDetail(repository.DamageFinding{Cause: "a pack has changed", IsPartial: isPartial})
 		if strings.Contains(text, "No backup has lost data") == isPartial || strings.Contains(text, "-read-all") != isPartial {
 			t.Errorf("partial %v: %s", isPartial, text)
 		}
@@ -40,7 +40,7 @@ func TestTheAllClearNamesDamageThatStays(t *testing.T) {
 	earlier.ID, earlier.TakenAt = "20260228T031012Z-abcdef", earlier.TakenAt.AddDate(0, 0, -1)
 	earlier.AddDamage(state.Damage{Sources: []string{"volume.shop_db"}})
 	n.result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{earlier}}}}
-	n.result.Damage = append(n.result.Damage, repository.Finding{Repository: "offsite", Node: "w1", Cause: "a pack is missing"})
+	n.result.Damage = append(n.result.Damage, repository.DamageFinding{Repository: "offsite", Node: "w1", Cause: "a pack is missing"})
 	for _, message := range []string{"Stored data of w1", "prod: backup state is good again, but earlier backups are still damaged\n" +
 		"1 earlier backup has damaged data in repository \"offsite\".\nCheck the storage's disk. After a break-in, -as-of", ""} {
 		n.run(nil, n.backup())

@@ -84,7 +84,7 @@ func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnost
 	if err != nil {
 		fmt.Fprintf(s.Out, "  from %s: could not be tested\n", b.Schedule.On)
 	}
-	return append(problems, terminal.Explain(err)...)
+	return append(problems, terminal.ErrorDiagnostics(err)...)
 }
 
 // testDeliveries sends a test message that names from as its sender, and returns a result for each URL. It also
@@ -115,7 +115,7 @@ func (s *Notifier) testDeliveries(b schema.Backup, from string) (results []deliv
 // testFromScheduleHost runs the test on the host of a block's schedule, with the schedule's systemd sandbox and
 // variables.
 func (s *Notifier) testFromScheduleHost(ctx context.Context, b schema.Backup) (results []deliveryTestResult, err error) {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	h, found := s.Host(b.Schedule.On)
 	if !found {
@@ -140,7 +140,7 @@ func (s *Notifier) testFromScheduleHost(ctx context.Context, b schema.Backup) (r
 // printTestResults prints a line for each result, and returns the problems.
 func (s *Notifier) printTestResults(from string, results []deliveryTestResult) (problems diag.Diagnostics) {
 	for _, r := range results {
-		fmt.Fprintf(s.Out, "  from %s: %s: %s\n", from, terminal.ShownText(r.Name), r.describe())
+		fmt.Fprintf(s.Out, "  from %s: %s: %s\n", from, terminal.PrintableText(r.Name), r.describe())
 		if r.Problem == nil {
 			continue
 		}

@@ -159,7 +159,7 @@ func (s *Notifier) FailureHook(backup string, began time.Time, err error, missin
 
 func (s *Notifier) failureEvent(backup string, began time.Time, err error) hookEvent {
 	e := s.hookEvent(eventFailed, backup, began)
-	if ds := terminal.Explain(err); len(ds) > 0 {
+	if ds := terminal.ErrorDiagnostics(err); len(ds) > 0 {
 		e.Code, e.Remedy, e.where = ds[0].Code, ds[0].Remedy, ds[0].Node
 		e.Error = strings.TrimSpace(ds[0].Summary + ". " + ds[0].Detail)
 	}
@@ -184,7 +184,7 @@ func (s *Notifier) runHook(name string, command []string, e hookEvent) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), hookTime)
 	defer cancel()
-	defer process.SetOOMScore(os.Getpid(), process.OOMNormal)() // a hook may send the alarm, or start an application
+	defer process.SetOOMScore(os.Getpid(), process.OOMScoreNormal)() // a hook may send the alarm, or start an application
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stdin = bytes.NewReader(append(text, '\n'))
 	cmd.Stdout, cmd.Stderr = s.Err, s.Err

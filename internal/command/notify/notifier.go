@@ -35,4 +35,4 @@ func New(ws *workspace.Workspace) *Notifier { return &Notifier{Workspace: ws} }
 func (s *Notifier) ResetFailureHooks() { s.failureHookRan = nil }
 
 // ConfigWarnings returns a warning for each invalid URL in the configuration's notify blocks.
-func ConfigWarnings(cfg *schema.Config) diag.Diagnostics { return CheckNotify(cfg, diag.Warning) }
+func ConfigWarnings(cfg *schema.Config) diag.Diagnostics { return ValidateURLs(cfg, diag.Warning) }

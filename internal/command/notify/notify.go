@@ -33,7 +33,7 @@ func MessageDelivery(url string, m Message) Delivery {
 // Deliver runs all deliveries in parallel, and returns their errors in the same order. It does not wait for deliveries
 // that are still running when the context is done.
 func Deliver(ctx context.Context, deliveries []Delivery) []error {
-	return parallel.Map(deliveries, parallel.All, func(deliver Delivery) error {
+	return parallel.Map(deliveries, parallel.Unlimited, func(deliver Delivery) error {
 		done := make(chan error, 1)
 		go func() { done <- callWithRecover(func() error { return deliver(ctx) }) }()
 		select {

@@ -18,41 +18,41 @@ import (
 
 // buildRunResult returns the problems and warnings of a backup block at the end of a run, from the block's last event
 // and the run's outcome.
-func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.Outcome) (r verdict.Night) {
+func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.Outcome) (r verdict.RunResult) {
 	if e.drilled != "" {
 		outcome.Made = e.others
 	}
 	v := outcome.Verdict()
-	r = verdict.Night{Cluster: e.Cluster, Block: e.Backup, Report: v.Report, Now: s.Now()}
-	newest := lists.Pointer(outcome.Made, func(b *state.Backup) bool {
+	r = verdict.RunResult{Cluster: e.Cluster, Block: e.Backup, Report: v.Report, Now: s.Now()}
+	newest := lists.FindPointer(outcome.Made, func(b *state.Backup) bool {
 		return b.Backup == e.Backup && b.Kind == state.KindRegular && len(b.Suspect) == 0
 	})
 	switch {
 	case e.drilled != "":
-		r.Unjudged = true
-		r.Flaws = []verdict.Flaw{verdict.Other("drill", e.Backup, "the drill on "+e.where+" failed: "+failureCause(e),
+		r.MadeNoBackup = true
+		r.Flaws = []verdict.Flaw{verdict.NewGeneralFlaw("drill", e.Backup, "the drill on "+e.where+" failed: "+failureCause(e),
 			remedyForNotification(e.Remedy))}
 		return r
 	case e.Event == eventFailed && newest == nil:
-		failure, isUnreached := v.Unreached(v.Cluster.Membership, e.Backup)
+		failure, isUnreached := v.UnreachableManagersFlaw(v.Cluster.Membership, e.Backup)
 		if !isUnreached {
-			failure = v.Failed(e.Backup, failureCause(e), remedyForNotification(e.Remedy))
+			failure = v.FailedRunFlaw(e.Backup, failureCause(e), remedyForNotification(e.Remedy))
 			failure.Code, failure.Node = e.Code, e.where
 		}
-		r.Unjudged = true
+		r.MadeNoBackup = true
 		r.Flaws = append([]verdict.Flaw{failure}, damageFlaws(outcome.Damage, e.Backup, false)...)
 		vanished := lists.Filter(v.Alarms(e.Backup), func(f verdict.Flaw) bool { return f.Kind == verdict.Vanished })
 		r.Flaws = append(r.Flaws, vanished...)
 		return r
 	}
 	r.Flaws = v.Alarms(e.Backup)
-	r.Unjudged = s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Quorum.IsSwarmUsable()
+	r.MadeNoBackup = s.Config().Backup(e.Backup).Applications != nil && !v.Cluster.Quorum.IsSwarmUsable()
 	r.Warnings = slices.Concat(s.Warnings, v.Changes(e.Backup), v.Cluster.Sources.StartFirstWarnings())
 	if e.Event == eventFailed && !alarmsExplainFailure(r, e.Code) {
-		r.Flaws = append(r.Flaws, verdict.Other("run "+e.Code, e.Backup,
+		r.Flaws = append(r.Flaws, verdict.NewGeneralFlaw("run "+e.Code, e.Backup,
 			"the backup was made, but its run failed: "+failureCause(e), remedyForNotification(e.Remedy)))
 	}
-	r.Flaws = append(r.Flaws, damageFlaws(outcome.Damage, e.Backup, e.Event == eventSucceeded && r.IsWhole())...)
+	r.Flaws = append(r.Flaws, damageFlaws(outcome.Damage, e.Backup, e.Event == eventSucceeded && r.ShouldSendHeartbeat())...)
 	if newest == nil {
 		newest, r.IsSkipped = &s.RecentBackup, true
 	}
@@ -64,13 +64,13 @@ func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.Outcome) (r ve
 }
 
 // alarmsExplainFailure reports whether the alarms in a run's result already describe the failure with the given RQ code.
-func alarmsExplainFailure(r verdict.Night, code string) bool {
+func alarmsExplainFailure(r verdict.RunResult, code string) bool {
 	switch code {
 	case diag.SourcesFailed:
-		return !r.IsWhole()
+		return !r.ShouldSendHeartbeat()
 	case diag.DataLeftBehind:
 		return slices.ContainsFunc(r.Flaws, func(f verdict.Flaw) bool {
-			return f.Kind == verdict.Away || f.Kind == verdict.Suspect
+			return f.Kind == verdict.Misplaced || f.Kind == verdict.Suspect
 		})
 	}
 	return false
@@ -84,7 +84,7 @@ func (s *Notifier) incompleteDrillFlaws(b *state.Backup) []verdict.Flaw {
 	}
 	d := b.Checked.Drill.Public()
 	if d.Untried != "" {
-		return []verdict.Flaw{verdict.Other("drill", b.Backup,
+		return []verdict.Flaw{verdict.NewGeneralFlaw("drill", b.Backup,
 			"the drill on "+d.Node+" could not run: "+words.Clause(d.Untried), "requeen status")}
 	}
 	d.Data = lists.Map(d.Data, func(data state.DrillData) state.DrillData {
@@ -92,7 +92,7 @@ func (s *Notifier) incompleteDrillFlaws(b *state.Backup) []verdict.Flaw {
 		return data
 	})
 	if ds := diag.From(drill.Failure(s.Config(), *b, d)); len(ds) > 0 {
-		return []verdict.Flaw{verdict.Other("drill", b.Backup, "in the drill on "+d.Node+", "+ds[0].Summary,
+		return []verdict.Flaw{verdict.NewGeneralFlaw("drill", b.Backup, "in the drill on "+d.Node+", "+ds[0].Summary,
 			"requeen status")}
 	}
 	return nil
@@ -116,13 +116,13 @@ func quorumMarginFlaws(block string, nodes []state.SwarmNode) []verdict.Flaw {
 	}
 	text := fmt.Sprintf("%s %s down. If one more fails, the swarm loses its quorum",
 		words.Plural(len(down), "manager ", "managers ")+words.List(down), words.Plural(len(down), "is", "are"))
-	return []verdict.Flaw{verdict.Other("managers", block, text, "requeen status")}
+	return []verdict.Flaw{verdict.NewGeneralFlaw("managers", block, text, "requeen status")}
 }
 
 // failureCause returns why a run has failed, without a full stop.
 func failureCause(e hookEvent) string {
 	cause := words.Clause(strings.TrimSpace(diag.Diagnostic{Summary: e.Error}.Hidden().Summary))
-	names := strings.FieldsFunc(cause, func(r rune) bool { return !words.OfName(r, 0) })
+	names := strings.FieldsFunc(cause, func(r rune) bool { return !words.IsNameRune(r, 0) })
 	if e.where != "" && e.drilled == "" && !slices.Contains(names, e.where) {
 		cause = "on " + e.where + ": " + cause
 	}
@@ -148,16 +148,16 @@ func remedyForNotification(remedy string) string {
 
 // damageFlaws converts the damage that a run has found in the repositories to flaws for its notification. Similar
 // findings share one flaw.
-func damageFlaws(damage []repository.Finding, block string, isNewBackupWhole bool) (list []verdict.Flaw) {
+func damageFlaws(damage []repository.DamageFinding, block string, isNewBackupWhole bool) (list []verdict.Flaw) {
 	remedy := diag.Remedy(diag.SourcesDamaged)
 	if isNewBackupWhole {
 		remedy = "The new backup is intact. " + remedy
 	}
-	for _, alike := range words.Alike(damage, assessment.DamageSummary) {
+	for _, alike := range words.GroupBy(damage, assessment.DamageSummary) {
 		f := alike[len(alike)-1]
 		name := string(verdict.NewDamage) + " " + f.Repository + " " + f.Node
 		list = append(list,
-			verdict.Other(name, block, assessment.DamageSummary(f)+". "+assessment.DamageDetail(f), remedy))
+			verdict.NewGeneralFlaw(name, block, assessment.DamageSummary(f)+". "+assessment.DamageDetail(f), remedy))
 	}
 	return list
 }

@@ -67,7 +67,7 @@ func (s *Notifier) Flush(outcome assessment.Outcome) {
 // runNotification is the result of one backup block's run, with the notify block that receives it.
 type runNotification struct {
 	recipients   *schema.Notify
-	result       verdict.Night
+	result       verdict.RunResult
 	hasSucceeded bool
 }
 
@@ -75,7 +75,9 @@ type runNotification struct {
 // notify block asks for that. It also sends the heartbeats, and updates the history for the next run.
 func (s *Notifier) sendNotifications(list []runNotification) {
 	var all []delivery
-	changes := lists.Map(list, func(n runNotification) verdict.News { return n.result.News(s.readHistory(n.result)) })
+	changes := lists.Map(list, func(n runNotification) verdict.Notification {
+		return n.result.CompareWithHistory(s.readHistory(n.result))
+	})
 	for i, n := range list {
 		if changes[i].IsDue || n.recipients.OnSuccess() {
 			title, lines := changes[i].Message()
@@ -83,7 +85,7 @@ func (s *Notifier) sendNotifications(list []runNotification) {
 		} else {
 			all = append(all, deliveriesWithoutValue(n.result.Block, n.recipients)...)
 		}
-		if n.hasSucceeded && n.result.IsWhole() && n.recipients.Heartbeat.Set() {
+		if n.hasSucceeded && n.result.ShouldSendHeartbeat() && n.recipients.Heartbeat.Set() {
 			all = append(all, blockHeartbeat(n.result.Block, n.recipients))
 		}
 	}
@@ -95,9 +97,9 @@ func (s *Notifier) sendNotifications(list []runNotification) {
 	}
 	for _, n := range changes {
 		if n.IsDue && allMessagesFailed(all, n.Block) {
-			n.After = n.Undelivered(s.readHistory(n.Night))
+			n.NextHistory = n.HistoryIfUndelivered(s.readHistory(n.RunResult))
 		}
-		s.writeHistory(n.Night, n.After)
+		s.writeHistory(n.RunResult, n.NextHistory)
 	}
 }
 
@@ -196,9 +198,9 @@ func (d delivery) diagnostic(severity diag.Severity) diag.Diagnostic {
 	return out
 }
 
-// CheckNotify returns a diagnostic for each invalid URL in the notify blocks. It skips URLs that have no value on this
+// ValidateURLs returns a diagnostic for each invalid URL in the notify blocks. It skips URLs that have no value on this
 // machine, and contacts nothing.
-func CheckNotify(cfg *schema.Config, severity diag.Severity) (ds diag.Diagnostics) {
+func ValidateURLs(cfg *schema.Config, severity diag.Severity) (ds diag.Diagnostics) {
 	check := func(backup, name string, url schema.Secret, f func(string) error) {
 		if !url.Known() {
 			return
@@ -227,7 +229,7 @@ type storedHistory struct {
 
 // historyFile returns the path of a backup block's notification history, next to the journals. A second swarm with the
 // same cluster name gets a separate file.
-func (s *Notifier) historyFile(result verdict.Night) string {
+func (s *Notifier) historyFile(result verdict.RunResult) string {
 	stem := filepath.Join(s.JournalRoot(), "notified:"+result.Cluster+":"+result.Block) // labels can't contain a colon
 	if owner := loadHistory(stem + ".json").SwarmID; owner != "" && s.configuredSwarmIDOr(owner) != owner {
 		stem += ":" + s.Config().Cluster.ID
@@ -244,7 +246,7 @@ func (s *Notifier) configuredSwarmIDOr(fallback string) string {
 }
 
 // readHistory returns the notification history of a backup block. The history is empty if its file can't be read.
-func (s *Notifier) readHistory(result verdict.Night) verdict.History {
+func (s *Notifier) readHistory(result verdict.RunResult) verdict.History {
 	return loadHistory(s.historyFile(result)).History
 }
 
@@ -255,7 +257,7 @@ func loadHistory(file string) (h storedHistory) {
 	return h
 }
 
-func (s *Notifier) writeHistory(result verdict.Night, h verdict.History) {
+func (s *Notifier) writeHistory(result verdict.RunResult, h verdict.History) {
 	file := s.historyFile(result)
 	text, err := json.Marshal(storedHistory{h, s.configuredSwarmIDOr(loadHistory(file).SwarmID)})
 	if err = errors.Join(err, os.MkdirAll(s.JournalRoot(), 0o700)); err == nil {

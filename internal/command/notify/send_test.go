@@ -170,7 +170,7 @@ func TestNamesakesShareNoHistory(t *testing.T) {
 	s := newScripted(t, &schema.Config{Cluster: schema.Cluster{Name: "swarm"}})
 	for _, id := range []string{"", "first", "second", "", "first", "second"} {
 		s.Config().Cluster.ID = id
-		s.writeHistory(verdict.Night{Cluster: "swarm", Block: "state"}, verdict.History{})
+		s.writeHistory(verdict.RunResult{Cluster: "swarm", Block: "state"}, verdict.History{})
 	}
 	for file, want := range map[string]string{"notified:swarm:state.json": "first", "notified:swarm:state:second.json": "second"} {
 		if text, err := os.ReadFile(filepath.Join(s.JournalRoot(), file)); !strings.Contains(string(text), want) {

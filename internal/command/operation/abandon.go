@@ -78,7 +78,7 @@ func (c *Commands) abandonRuns(ctx context.Context) (progress execution.Progress
 }
 
 func (c *Commands) observeInterruptibly(ctx context.Context, options observe.Options) (*state.State, error) {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	return c.runner.Observer.Observe(ctx, options)
 }

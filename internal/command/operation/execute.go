@@ -73,7 +73,7 @@ func (c *Commands) executeCutOver(
 		}
 	}
 	if st.Swarm != nil && st.Swarm.Record.IsUnusable() && !progress.Approvals.MayReplaceRecord() {
-		return progress, recording.UnusableError(cluster.UnusableRecord(st.Swarm.Record))
+		return progress, recording.UnusableError(cluster.UnmetForUnusableRecord(st.Swarm.Record))
 	}
 	return move.RunCutOver(ctx, c.runner, progress, job)
 }

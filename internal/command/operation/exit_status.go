@@ -57,15 +57,15 @@ func applyError(progress execution.Progress, runErr error, checked healthcheck.R
 			Next: "to check them: requeen apply"}
 	}
 	facts := outcome.Facts{
-		HasFailedRun: runErr != nil,
-		Unmet:        progress.Plan.Unmet,
-		IsUnverified: checked.Err != nil,
-		Unrestored:   lists.Map(missingParts(progress.Tasks), func(h plan.Hazard) string { return h.Text }),
+		HasFailedRun:    runErr != nil,
+		Unmet:           progress.Plan.Unmet,
+		IsUnverified:    checked.Err != nil,
+		UnrestoredParts: lists.Map(missingParts(progress.Tasks), func(h plan.Hazard) string { return h.Text }),
 		Workloads: lists.Map(checked.Findings, func(f health.Finding) outcome.Workload {
 			return outcome.Workload{Name: f.Subject(), Blame: f.Blame()}
 		}),
 	}
-	switch outcome.Decide(facts).Main() {
+	switch outcome.Decide(facts).PrimaryCauseKind() {
 	case outcome.None:
 		return nil
 	case outcome.OpenGoal:
@@ -96,7 +96,7 @@ func openGoalsError(p *plan.Plan) error {
 	}
 	var all diag.Diagnostics
 	cause := func(u plan.Unmet) string { return u.Code + u.Reason + u.Remedy }
-	for _, goals := range words.Alike(p.OpenGoals(), cause) {
+	for _, goals := range words.GroupBy(p.OpenGoals(), cause) {
 		u := goals[0]
 		if u.HCL != "" {
 			u.Remedy = "To see the node blocks that also move the data: requeen plan"
@@ -124,7 +124,7 @@ func describePending(u plan.Unmet) string {
 
 // failingWorkloadsError returns the error for the findings that fail an apply.
 func failingWorkloadsError(failing []health.Finding) error {
-	d := diag.Diagnostic{Severity: diag.Error, Code: document.TroubleOf(health.Worst(failing)[0]).Code,
+	d := diag.Diagnostic{Severity: diag.Error, Code: document.TroubleOf(health.SortBySeverity(failing)[0]).Code,
 		Summary: fmt.Sprintf("%s %s not as planned", healthcheck.Subjects(failing), words.Plural(len(failing), "is", "are")),
 		Remedy:  "follow the advice above, and then: requeen apply"}
 	if !slices.ContainsFunc(failing, func(f health.Finding) bool { return f.Blame() != health.Data }) {

@@ -44,7 +44,7 @@ func (c *Commands) Plan(ctx context.Context, opts PlanOptions) error {
 	if err := ws.Open(); err != nil { // before signals are caught, because it may read a pipe that never ends
 		return err
 	}
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	if err := cmp.Or(checkOutFile(ws, opts.Out), opts.ResolveNames(ws.Config())); err != nil {
 		return err
@@ -100,9 +100,9 @@ func (c *Commands) saveAndPrint(opts PlanOptions, planned planning.Result) error
 		if err := c.savePlan(opts.Out, p); err != nil {
 			return err
 		}
-		ws.Reasons = saved.Reasons()
+		ws.RetentionReasonsCommand = saved.Reasons()
 	case isPlain: // otherwise that command would plan something else
-		ws.Reasons = view.Typed(ws.Chdir, "plan -json"+workspace.AsOfFlag(ws.AsOf))
+		ws.RetentionReasonsCommand = view.Typed(ws.Chdir, "plan -json"+workspace.AsOfFlag(ws.AsOf))
 	}
 
 	var preview planning.Preview
@@ -210,7 +210,7 @@ func (c *Commands) BuildPlan(ctx context.Context, request planning.Request) (*pl
 	if err := c.openForRequest(request); err != nil {
 		return nil, err
 	}
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	planned, err := c.runner.Planner.Plan(ctx, planning.Basis{}, request)
 	return planned.Plan, err
@@ -230,7 +230,7 @@ func (c *Commands) openForRequest(request planning.Request) error {
 // SaveObservation observes the cluster, and writes what a plan needs of that to a file.
 func (c *Commands) SaveObservation(ctx context.Context, file string) error {
 	ws := c.ws
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	if err := ws.Open(); err != nil {
 		return err
@@ -242,7 +242,7 @@ func (c *Commands) SaveObservation(ctx context.Context, file string) error {
 	if st == nil {
 		return planErr
 	}
-	if err := statefile.Write(file, observe.Recorded(st), ws.Version); err != nil {
+	if err := statefile.Write(file, observe.RedactSecrets(st), ws.Version); err != nil {
 		return err
 	}
 	drift := plan.FindDrift(ws.Config(), st, st.ObservedAt)

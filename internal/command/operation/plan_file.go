@@ -89,7 +89,7 @@ func holdsKey(file string) bool {
 	}
 	defer f.Close()
 	data, _ := io.ReadAll(io.LimitReader(f, maxKeyFileSize))
-	text := savedtext.Plain(data)
+	text := savedtext.ToUTF8(data)
 	return !bytes.Contains(text, []byte(`"format_version"`)) && diag.HasSecret(string(text))
 }
 

@@ -52,7 +52,7 @@ func (c *Commands) planPrune(ctx context.Context, isDryRun bool) (job execution.
 		return job, progress, err
 	}
 	if len(ws.Inputs) == 0 { // otherwise that command would judge by other values
-		ws.Reasons = view.Typed(ws.Chdir, "backup prune -dry-run -json")
+		ws.RetentionReasonsCommand = view.Typed(ws.Chdir, "backup prune -dry-run -json")
 	}
 	if job.Encoded, err = c.encodeAndPrint(p, progress); err != nil {
 		return job, progress, err

@@ -45,9 +45,9 @@ func (s *Runner) checkAfterRun(
 	case planned.Swarm == nil: // a recent backup is enough, whether or not the swarm answers
 		return progress, nil
 	default: // the backup exists, and the observation behind its plan still shows where the services ran
-		findings, err = health.Judge(planned, forecast.Expected(cluster.Join(s.Config(), planned))), nil
+		findings, err = health.Judge(planned, forecast.HealthExpectations(cluster.Join(s.Config(), planned))), nil
 		if record := planned.Swarm.Record; record.IsUnusable() {
-			err = recording.UnusableError(cluster.UnusableRecord(record))
+			err = recording.UnusableError(cluster.UnmetForUnusableRecord(record))
 		}
 	}
 	misplaced := lists.Filter(findings, func(f health.Finding) bool { return f.Blame() == health.Data })
@@ -59,5 +59,5 @@ func (s *Runner) checkAfterRun(
 	})
 	return progress, diag.Diagnostic{Severity: diag.Error, Code: diag.DataLeftBehind,
 		Summary: summary.DescribeMisplaced(misplaced),
-		Detail:  strings.Join(texts, " "), Remedy: view.Ways(document.TroubleOf(misplaced[0]))}
+		Detail:  strings.Join(texts, " "), Remedy: view.RemedyText(document.TroubleOf(misplaced[0]))}
 }

@@ -59,7 +59,7 @@ func TestAScheduleUsesItsKeyOnTheTargetOfAMove(t *testing.T) {
 	t.Setenv("RQ_SSH_CONFIG", "")
 	cfg := &schema.Config{Incoming: []schema.Node{{Name: "w2", Connection: schema.Connection{SSH: schema.Target{Host: "10.0.0.22"}}}}}
 	err := BackupRunOptions{Given: filepath.Join(dir, "files")}.useScheduleSSHKey(cfg)
-	if have := cfg.Incoming[0].Connection.SSH.Host; err != nil || have != host.OwnRoute(filepath.Join(dir, "ssh", "config"), "w2") {
+	if have := cfg.Incoming[0].Connection.SSH.Host; err != nil || have != host.ScheduleSSHAlias(filepath.Join(dir, "ssh", "config"), "w2") {
 		t.Errorf("w2 is reached as %q (%v)", have, err)
 	}
 }

@@ -30,7 +30,7 @@ func (s *Runner) prepareDrills(opts BackupRunOptions) (mayFollow bool, forgetKey
 	if block.DrillBudget == nil {
 		return false, nil
 	}
-	forgetKey, err := encryption.UseRunKey()
+	forgetKey, err := encryption.UseEphemeralKey()
 	if err != nil {
 		s.Warn("No application will be drilled", err)
 		return false, nil
@@ -43,10 +43,10 @@ func (s *Runner) prepareDrills(opts BackupRunOptions) (mayFollow bool, forgetKey
 func (s *Runner) runDrills(
 	ctx context.Context, opts BackupRunOptions, began time.Time, progress execution.Progress, runErr error,
 ) observation.Knowledge {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	block := s.Config().Backup(opts.Name)
-	b := lists.Pointer(progress.NewBackups().Made, func(b *state.Backup) bool {
+	b := lists.FindPointer(progress.NewBackups().Made, func(b *state.Backup) bool {
 		return b.Backup == block.Name && b.Kind == state.KindRegular && len(b.Suspect) == 0
 	})
 	if b == nil || s.stages.Interrupts.Err() != nil || progress.Known.Inventory() == nil {

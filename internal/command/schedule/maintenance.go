@@ -20,16 +20,16 @@ func (s *Runner) limitMaintenanceToDaily(opts BackupRunOptions, began time.Time)
 	if _, err := os.Stat(today); err != nil {
 		_ = os.RemoveAll(filepath.Dir(today)) // the directories of earlier days only use up space
 	}
-	upkeep := repository.Upkeep(today)
+	upkeep := repository.DailyTaskDir(today)
 	s.Upkeep = upkeep
-	if err := os.MkdirAll(upkeep.Copies(), 0o700); err != nil {
+	if err := os.MkdirAll(upkeep.ObjectCacheDir(), 0o700); err != nil {
 		s.Warn("The next run will repeat today's read-back and pruning", err)
 	}
 	return func(hasMadeBackup bool) { // deletes the cached copies that a complete run has not used
-		copies, _ := os.ReadDir(upkeep.Copies())
+		copies, _ := os.ReadDir(upkeep.ObjectCacheDir())
 		for _, c := range copies {
 			if info, err := c.Info(); err == nil && info.ModTime().Before(began) && hasMadeBackup {
-				_ = os.Remove(filepath.Join(upkeep.Copies(), c.Name()))
+				_ = os.Remove(filepath.Join(upkeep.ObjectCacheDir(), c.Name()))
 			}
 		}
 	}

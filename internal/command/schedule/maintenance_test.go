@@ -35,7 +35,7 @@ func TestUpkeepBeginsAnewEachDay(t *testing.T) {
 		}
 		hasFailed := run == 5
 		if !hasFailed {
-			file := filepath.Join(s.Effects().Repositories["nas"].Upkeep.Copies(), began.Format("15"))
+			file := filepath.Join(s.Effects().Repositories["nas"].Upkeep.ObjectCacheDir(), began.Format("15"))
 			if os.WriteFile(file, nil, 0o600) != nil || os.Chtimes(file, began, began) != nil {
 				t.Fatal("can't write", file)
 			}

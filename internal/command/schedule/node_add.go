@@ -83,7 +83,7 @@ func (s *Runner) AddNodes(ctx context.Context, files []NodeFile) (summary.Summar
 		unfinished := diag.Diagnostic{Severity: diag.Error,
 			Summary: "The node is declared, but scheduled runs may not reach it yet",
 			Detail:  "The node's file was kept.", Remedy: "to update the schedules: requeen apply"}
-		err = errors.Join(append(terminal.Explain(err), unfinished), err)
+		err = errors.Join(append(terminal.ErrorDiagnostics(err), unfinished), err)
 	}
 	return summary.Of(progress), err
 }

@@ -33,7 +33,7 @@ var errDifferentRepository = errors.New("another repository")
 // result as JSON. It takes no lock and runs no hook. It records only the safety checks of the buckets, and which
 // backups exist.
 func (s *Runner) runPreflightCheck(ctx context.Context, opts BackupRunOptions) error {
-	verdict, request, err := host.ReadRehearsal(opts.Given)
+	verdict, request, err := host.ReadPreflightMarker(opts.Given)
 	if err != nil {
 		return err
 	}
@@ -48,24 +48,24 @@ func (s *Runner) runPreflightCheck(ctx context.Context, opts BackupRunOptions) e
 	if b == nil || b.Schedule == nil {
 		return fmt.Errorf("the configuration has no schedule for backup %q", opts.Name)
 	}
-	ctx, cancel := context.WithTimeout(ctx, host.RehearsalTime)
+	ctx, cancel := context.WithTimeout(ctx, host.PreflightTimeout)
 	defer cancel()
-	result := host.RehearsalResult{Unusable: map[string]int{}}
+	result := host.RehearsalResult{FindingIndexByRepository: map[string]int{}}
 	var logins diag.Diagnostics
 	var wg sync.WaitGroup
 	wg.Go(func() { logins = s.checkLogins(ctx, b, request.Nodes) })
 	failures := checkInParallel(request.Repositories, func(label string) error {
-		return s.checkRepository(ctx, b, label, request.Probe)
+		return s.checkRepository(ctx, b, label, request.ProbeToken)
 	})
 	if errors.Join(failures...) == nil {
 		s.probeSafetyDaily(ctx, b.Name)
 	}
 	wg.Wait()
-	result.Elsewhere = seesOnlyDifferentRepositories(failures)
+	result.SeesDifferentRepository = seesOnlyDifferentRepositories(failures)
 	for i, err := range failures {
 		if err != nil {
 			if !errors.Is(err, errDifferentRepository) {
-				result.Unusable[request.Repositories[i]] = len(result.Findings)
+				result.FindingIndexByRepository[request.Repositories[i]] = len(result.Findings)
 			}
 			result.Findings = append(result.Findings, s.repositoryProblem(b, request.Repositories[i], opts.Given, err))
 		}
@@ -200,10 +200,10 @@ func (s *Runner) checkLogins(ctx context.Context, b *schema.Backup, nodes []stri
 			failed = append(failed, failure{nodes[i], err})
 		}
 	}
-	for _, group := range words.Alike(failed, func(f failure) string { return loginRemedy(b, f.err) }) {
+	for _, group := range words.GroupBy(failed, func(f failure) string { return loginRemedy(b, f.err) }) {
 		names := lists.Map(group, func(f failure) string { return f.node })
-		causes := words.Once(lists.Map(group, func(f failure) words.OfNode {
-			return words.OfNode{Node: f.node, Text: f.node + ": " + words.Sentence(describeWithoutRemedy(f.err))}
+		causes := words.MergeNodeMessages(lists.Map(group, func(f failure) words.NodeMessage {
+			return words.NodeMessage{Node: f.node, Text: f.node + ": " + words.Sentence(describeWithoutRemedy(f.err))}
 		}))
 		findings = append(findings, preflightProblem(b, "can't log in to "+words.Some(names),
 			strings.Join(causes, " "), loginRemedy(b, group[0].err)))
@@ -250,7 +250,7 @@ func checkRestic(ctx context.Context, b *schema.Backup) diag.Diagnostics {
 		return nil
 	}
 	detail := strings.TrimSpace(fmt.Sprintf("%s: %v %s", program, err, words.LastLine(string(out))))
-	remedy := state.InstallRestic(b.Schedule.On)
+	remedy := state.InstallResticRemedy(b.Schedule.On)
 	return diag.Diagnostics{preflightProblem(b, "can't run restic", words.Sentence(detail), words.Sentence(remedy))}
 }
 
@@ -280,7 +280,7 @@ func (s *Runner) checkSameRepository(ctx context.Context, opts BackupRunOptions)
 	if opts.Given == "" {
 		return nil
 	}
-	verdict, request, err := host.ReadRehearsal(opts.Given)
+	verdict, request, err := host.ReadPreflightMarker(opts.Given)
 	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Node: opts.On,
 		Summary: "The schedule's host does not see the same repository",
 		Detail:  "The backup would not go to the repository that requeen apply uses. Nothing was stored.",
@@ -289,7 +289,7 @@ func (s *Runner) checkSameRepository(ctx context.Context, opts BackupRunOptions)
 		return refusal
 	}
 	failures := checkInParallel(request.Repositories, func(label string) error {
-		return s.checkProbeExists(ctx, opts.Name, label, request.Probe)
+		return s.checkProbeExists(ctx, opts.Name, label, request.ProbeToken)
 	})
 	if seesOnlyDifferentRepositories(failures) {
 		return &locking.RetryableError{Cause: refusal}

@@ -44,7 +44,7 @@ func (s *Runner) runQuickBackup(
 	ctx context.Context, opts BackupRunOptions, progress execution.Progress,
 ) (execution.Progress, error) {
 	b, progress, err := s.backUpApplications(ctx, progress, opts.Name, opts.Only)
-	torn := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Grade() == state.GradeTorn })
+	torn := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Grade() == state.GradeInconsistent })
 	if err == nil && len(torn) > 0 {
 		err = diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed,
 			Summary: "Backup " + b.ID + " has no consistent copy of " + words.Some(lists.Map(torn, state.BackupData.ID)),
@@ -84,7 +84,7 @@ func (s *Runner) backUpApplications(
 	if err != nil {
 		return state.Backup{}, progress, err
 	}
-	b := lists.Pointer(progress.NewBackups().Made, func(b *state.Backup) bool { return b.Backup == block })
+	b := lists.FindPointer(progress.NewBackups().Made, func(b *state.Backup) bool { return b.Backup == block })
 	if b == nil {
 		return state.Backup{}, progress,
 			diag.Diagnostic{Severity: diag.Error, Summary: "The quick backup was not made",

@@ -91,7 +91,7 @@ func (s *Runner) runBackup(ctx context.Context, opts BackupRunOptions) (progress
 		}
 		remedy := "add a backup block to the configuration"
 		if len(names) > 0 {
-			remedy = words.OneOf(opts.Name, names)
+			remedy = words.SuggestOneOf(opts.Name, names)
 		}
 		return progress, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup block %q", opts.Name),
 			Detail: "requeen contacted nothing.", Remedy: remedy}
@@ -201,7 +201,7 @@ func (s *Runner) isExpendable(opts BackupRunOptions) bool {
 // tryBackup makes the backup unless it need not be made.
 func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress execution.Progress) (_ execution.Progress, err error) {
 	if s.isExpendable(opts) {
-		defer process.SetOOMScore(os.Getpid(), process.OOMRun)()
+		defer process.SetOOMScore(os.Getpid(), process.OOMScoreScheduledRun)()
 	}
 	if err := s.checkSameRepository(ctx, opts); err != nil {
 		return progress, err

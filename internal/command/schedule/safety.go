@@ -37,14 +37,14 @@ type safetyHistory struct {
 // ProbeSafety tests whether this machine's credentials can destroy the backups in the named repository.
 func (s *Runner) ProbeSafety(ctx context.Context, cfg *schema.Config, name string) state.Safety {
 	declared := *cfg.Repository(name)
-	if known := status.SafetyOfKind(declared.URL); known != nil {
+	if known := status.SafetyFromURLScheme(declared.URL); known != nil {
 		return *known
 	}
 	ctx, cancel := context.WithTimeout(ctx, catalog.ProbeTimeout)
 	defer cancel()
 	result := state.Safety{Result: state.SafetyUnknown, Reason: "the repository could not be opened", IsTransient: true}
 	if r, err := repository.Open(ctx, s.RepositoryOptions(cfg, declared, "")); err == nil {
-		result = r.ProbeSafety(ctx)
+		result = r.ProbeDeletionProtection(ctx)
 		_ = r.Close() // there are no pending writes
 	}
 	result.CheckedAt = s.Now().UTC().Truncate(time.Second)
@@ -65,7 +65,7 @@ func (s *Runner) probeSafetyDaily(ctx context.Context, backup string) {
 		url := s.Config().Repository(name).URL
 		key := status.SafetyKey(url)
 		isCheckedToday := results[key].CheckedAt.Format(time.DateOnly) == s.Now().UTC().Format(time.DateOnly)
-		if status.SafetyOfKind(url) == nil && !isCheckedToday {
+		if status.SafetyFromURLScheme(url) == nil && !isCheckedToday {
 			results[key] = s.ProbeSafety(ctx, s.Config(), name)
 			history[name] = history[name].withResult(name, results[key])
 			s.writeStateFile(safetyHistoryFile, history)
@@ -85,16 +85,16 @@ func (h safetyHistory) withResult(name string, now state.Safety) safetyHistory {
 	switch {
 	case now.IsTransient:
 		return h
-	case h.IsLost && now.Result != state.Safe:
+	case h.IsLost && now.Result != state.SafetySafe:
 		h.Warning = fmt.Sprintf("Backups in repository %q may be less protected against an intruder than before. "+
 			"On %s: %s. The earlier results can't be read.", name,
-			now.CheckedAt.Format(time.DateOnly), status.SafetyText(now))
+			now.CheckedAt.Format(time.DateOnly), status.DescribeSafety(now))
 	case h.Result == "" || status.IsLessSafe(h.Safety, now):
 		h.Warning = ""
 	case status.IsLessSafe(now, h.Safety):
 		h.Warning = fmt.Sprintf("Backups in repository %q are less protected against an intruder than before. On %s: "+
 			"%s. Before: %s.", name, now.CheckedAt.Format(time.DateOnly),
-			status.SafetyText(now), status.SafetyText(h.Safety))
+			status.DescribeSafety(now), status.DescribeSafety(h.Safety))
 	}
 	return safetyHistory{Safety: now, Warning: h.Warning}
 }

@@ -14,8 +14,8 @@ import (
 )
 
 func TestSafetyWarnsOfAWorseResult(t *testing.T) {
-	month, week := state.Safety{Result: state.Safe, Days: 30}, state.Safety{Result: state.Safe, Days: 7}
-	deletable, unreadable := state.Safety{Result: state.Deletable}, state.Safety{Result: state.SafetyUnknown}
+	month, week := state.Safety{Result: state.SafetySafe, Days: 30}, state.Safety{Result: state.SafetySafe, Days: 7}
+	deletable, unreadable := state.Safety{Result: state.SafetyDeletable}, state.Safety{Result: state.SafetyUnknown}
 	timeout := state.Safety{Result: state.SafetyUnknown, IsTransient: true}
 	var history safetyHistory
 	var warned []int
@@ -58,7 +58,7 @@ func TestSafetyIsProbedDaily(t *testing.T) {
 func TestADamagedHistoryHidesNoWorseResult(t *testing.T) {
 	const url = "s3://bucket"
 	s := newRunner(t, &schema.Config{Repositories: []schema.Repository{{Name: "bucket", URL: url}}})
-	safe, deletable := state.Safety{Result: state.Safe}, state.Safety{Result: state.Deletable}
+	safe, deletable := state.Safety{Result: state.SafetySafe}, state.Safety{Result: state.SafetyDeletable}
 	for _, results := range []map[string]state.Safety{nil, {status.SafetyKey(url): safe}} {
 		h := s.rebuildHistory(results)["bucket"]
 		if h.withResult("bucket", deletable).Warning == "" || h.withResult("bucket", safe).Warning != "" {

@@ -67,7 +67,7 @@ func (s *Monitor) forecastLosses(ctx context.Context) (*loss.Table, error) {
 	}
 	in := plan.Input{Config: s.Config(), State: st, Now: s.Now().UTC()}
 	in.HelperSystems, in.HelperLacks = planning.FindHelpers(st)
-	table, err := loss.Of(in, planning.LocalNode(s.Config(), st))
+	table, err := loss.Predict(in, planning.LocalNode(s.Config(), st))
 	if err != nil {
 		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-if-lost needs a working swarm",
 			Detail: "The swarm is not working at the moment.", Remedy: "to see why: requeen status"}

@@ -30,7 +30,7 @@ type StatusOptions struct {
 // Status prints the status of the cluster and its backups. Its error carries an exit status that monitoring systems can
 // use.
 func (s *Monitor) Status(ctx context.Context, opts StatusOptions) error {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	if opts.Interval < time.Second {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-interval is too short",
@@ -111,7 +111,7 @@ func exitStatusFor(v status.Verdict) error {
 func (s *Monitor) showStatus(r *status.Report, opts StatusOptions) error {
 	if s.JSON {
 		for i := range r.Nodes {
-			r.Nodes[i].Labels = sensitive.Labels(r.Nodes[i].Labels)
+			r.Nodes[i].Labels = sensitive.MaskLabels(r.Nodes[i].Labels)
 		}
 		enc := json.NewEncoder(s.Out)
 		enc.SetEscapeHTML(false)

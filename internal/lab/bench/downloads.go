@@ -104,7 +104,7 @@ func (s *server) ageProofs(weeks int) error {
 	}
 	proved := 0
 	for i, p := range proofs {
-		if p.Result == state.Proved && time.Since(p.At) < 24*time.Hour {
+		if p.Result == state.ProofPassed && time.Since(p.At) < 24*time.Hour {
 			proved++
 		}
 		proofs[i].At = p.At.AddDate(0, 0, -7*weeks)

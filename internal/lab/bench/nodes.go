@@ -56,7 +56,7 @@ func (s *server) deployFleet(ctx context.Context) (*fleet, error) {
 
 // onAll runs a command on all nodes at once, through ssh. NODE in the command is the node's name.
 func (f *fleet) onAll(ctx context.Context, command string) error {
-	return errors.Join(parallel.Map(f.nodes, parallel.All, func(node string) error {
+	return errors.Join(parallel.Map(f.nodes, parallel.Unlimited, func(node string) error {
 		return f.script(ctx, f.dir, "on "+node+" "+strings.ReplaceAll(command, "NODE", node))
 	})...)
 }

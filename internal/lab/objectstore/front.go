@@ -78,7 +78,7 @@ func (f *Front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if r.URL.Query().Has("lifecycle") { // the gateway has no expiry rules
 		_, _ = fmt.Fprintf(w, "<LifecycleConfiguration><Rule><Status>Enabled</Status><NoncurrentVersionExpiration><NoncurrentDays>%d"+
-			"</NoncurrentDays></NoncurrentVersionExpiration></Rule></LifecycleConfiguration>", bucketpolicy.Days)
+			"</NoncurrentDays></NoncurrentVersionExpiration></Rule></LifecycleConfiguration>", bucketpolicy.OldVersionRetentionDays)
 		return
 	}
 	answer, err := f.forward(r, body, signer[1])

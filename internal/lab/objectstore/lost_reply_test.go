@@ -32,7 +32,7 @@ func urlThrough(t *testing.T, handler http.Handler) string {
 
 func TestLostReplies(t *testing.T) {
 	var loss storetest.ReplyLoss
-	address := urlThrough(t, loss.Around(newServer(t).proxy()))
+	address := urlThrough(t, loss.WrapHandler(newServer(t).proxy()))
 	storetest.RunLostReplies(t, s3.Open(storetest.At(t, address)), &loss)
 }
 
@@ -43,7 +43,7 @@ func TestARepeatedDeleteKeepsTheNextLock(t *testing.T) {
 	var deletions []*http.Request
 	withdrawing := repositoryAt(t, urlThrough(t, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if q.Method == http.MethodPut && strings.HasSuffix(q.URL.Path, ".heartbeat") {
-			storetest.S3Refusal(http.StatusBadRequest, "InvalidRequest")(w, q)
+			storetest.S3ErrorHandler(http.StatusBadRequest, "InvalidRequest")(w, q)
 			return
 		}
 		if q.Method == http.MethodDelete {

@@ -22,8 +22,8 @@ func expectSafety(t *testing.T, url string, key Key, want string) {
 		name, value, _ := strings.Cut(variable, "=")
 		t.Setenv(name, value)
 	}
-	s := repositoryAt(t, url).ProbeSafety(t.Context())
-	got := status.SafetyText(s)
+	s := repositoryAt(t, url).ProbeDeletionProtection(t.Context())
+	got := status.DescribeSafety(s)
 	if s.IsTransient {
 		got += "?"
 	}

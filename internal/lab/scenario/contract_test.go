@@ -27,7 +27,7 @@ func (s *swarm) keepsTheContract(t *testing.T) {
 	if ds.HasErrors() {
 		t.Fatal(ds)
 	}
-	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: s.lab.SSHConfig(), Helper: program})
+	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: s.lab.SSHConfig(), HelperPaths: program})
 	must(t, err)
 	defer pool.Close()
 	node := "m2"
@@ -49,9 +49,9 @@ func (s *swarm) keepsTheContract(t *testing.T) {
 
 func effectsOf(cfg *schema.Config, pool *host.Pool) reach.Options {
 	o := reach.Options{Pool: pool, Nodes: map[string]reach.Node{}, Repositories: map[string]repository.Options{},
-		ConfiguredKey: func() (string, bool) { return "", false }, Now: time.Now}
+		ConfiguredUnlockKey: func() (string, bool) { return "", false }, Now: time.Now}
 	for _, n := range cfg.Nodes {
-		o.Nodes[n.Name] = reach.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, DownMax: n.Engine.DownMax}
+		o.Nodes[n.Name] = reach.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, MaxDowntime: n.Engine.DownMax}
 	}
 	for _, r := range cfg.Repositories {
 		o.Repositories[r.Name] = repository.Options{Name: r.Name, URL: r.URL, Cluster: cfg.Cluster.Name,

@@ -160,11 +160,11 @@ func (s *shop) sandboxIsGone(after string) {
 func (s *shop) sandboxHasLimits() {
 	s.on("m1", "sed 's/^MemAvailable.*/MemAvailable: 614400 kB/' /proc/meminfo >/run/meminfo && mount --bind /run/meminfo /proc/meminfo")
 	defer s.on("m1", "umount /proc/meminfo")
-	pool, err := host.NewPool([]ssh.Target{{Name: "m1", User: "root", Host: s.address("m1")}}, host.Options{SSHConfig: s.lab.SSHConfig(), Helper: s.command(nil).Path})
+	pool, err := host.NewPool([]ssh.Target{{Name: "m1", User: "root", Host: s.address("m1")}}, host.Options{SSHConfig: s.lab.SSHConfig(), HelperPaths: s.command(nil).Path})
 	must(s.t, err)
 	defer func() { _ = pool.Close() }()
 	h, _ := pool.Host("m1")
-	if _, err := h.BeginSandbox(s.ctx, host.SandboxOptions{Bytes: 1 << 55}); err == nil || !strings.Contains(err.Error(), "are free") {
+	if _, err := h.BeginSandbox(s.ctx, host.SandboxOptions{ExpectedBytes: 1 << 55}); err == nil || !strings.Contains(err.Error(), "are free") {
 		s.t.Fatalf("a sandbox larger than the disk: %v", err)
 	}
 	box, err := h.BeginSandbox(s.ctx, host.SandboxOptions{})
@@ -177,7 +177,7 @@ func (s *shop) sandboxHasLimits() {
 	} {
 		out, err := box.Host().Output(s.ctx, ssh.Command{Script: c.script + "; true"})
 		must(s.t, err)
-		if got := box.Shortage(); out != "" || !strings.Contains(got, c.shortage) || c.shortage == "" && got != "" {
+		if got := box.DescribeResourceShortage(); out != "" || !strings.Contains(got, c.shortage) || c.shortage == "" && got != "" {
 			s.t.Errorf("%s: printed %q, shortage %q", c.script, out, got)
 		}
 	}

@@ -42,7 +42,7 @@ func TestLeftBehindCopies(t *testing.T) {
 	if ds.HasErrors() {
 		t.Fatal(ds)
 	}
-	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: s.lab.SSHConfig(), Helper: program})
+	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: s.lab.SSHConfig(), HelperPaths: program})
 	must(t, err)
 	defer func() { _ = pool.Close() }()
 	observed := func() state.Host {

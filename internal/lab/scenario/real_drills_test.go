@@ -17,7 +17,7 @@ func drillRealPrograms(t *testing.T) {
 	// The image of chat has no mongosh, so no backup counts its documents.
 	checked := map[string]string{"shop": `\d tables and 700 keys`, "git": `\d+ tables`, "cron": `\d+ tables of git`}
 	for _, a := range realApplications {
-		if p := results[a.name]; p.Result != state.Proved || !regexp.MustCompile("^"+checked[a.name]+"$").MatchString(p.Checked) {
+		if p := results[a.name]; p.Result != state.ProofPassed || !regexp.MustCompile("^"+checked[a.name]+"$").MatchString(p.Checked) {
 			t.Errorf("%s: %+v, want the content %q", a.name, p, checked[a.name])
 		}
 	}

@@ -31,7 +31,7 @@ func (s *swarm) real() (apply.Ports, *schema.Config) {
 	if ds.HasErrors() {
 		s.t.Fatal(ds)
 	}
-	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: s.lab.SSHConfig(), Helper: program})
+	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: s.lab.SSHConfig(), HelperPaths: program})
 	must(s.t, err)
 	s.t.Cleanup(func() { _ = pool.Close() })
 	world := effects.New(effectsOf(cfg, pool)).Ports()

@@ -33,9 +33,9 @@ type Terminal struct {
 	NoInput  bool // a prompt fails instead of asking
 	Compact  bool // each warning is shortened to one line
 	Verbose  bool // a plan and a run list each step
-	// Reasons is the command that shows the same plan again, with the reason why each backup is kept or deleted. It is
+	// RetentionReasonsCommand is the command that shows the same plan again, with the reason why each backup is kept or deleted. It is
 	// "" if no command would, because it would make a new and different plan.
-	Reasons string
+	RetentionReasonsCommand string
 }
 
 // ScreenOf returns a screen for a stream. Colours and lines that update in place are used only on a terminal, and
@@ -58,7 +58,7 @@ func ScreenOf(w io.Writer) view.Screen {
 // Screen returns a screen for a stream, configured by the command's flags.
 func (t *Terminal) Screen(w io.Writer) view.Screen {
 	s := ScreenOf(w)
-	s.Compact, s.Verbose, s.Reasons = t.Compact, t.Verbose, t.Reasons
+	s.Compact, s.Verbose, s.Reasons = t.Compact, t.Verbose, t.RetentionReasonsCommand
 	return s
 }
 
@@ -73,8 +73,8 @@ func IsTerminal(r io.Reader) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// CannotAsk returns why the command can't prompt the user, or "" if it can.
-func (t *Terminal) CannotAsk() string {
+// NoPromptReason returns why the command can't prompt the user, or "" if it can.
+func (t *Terminal) NoPromptReason() string {
 	switch {
 	case t.NoInput:
 		return "-input=false is set."
@@ -89,7 +89,7 @@ func (t *Terminal) CannotAsk() string {
 // Confirm prints a question, and returns an error unless the user types answer. no is printed after any other reply.
 // flag is the command-line flag that skips the question.
 func (t *Terminal) Confirm(question, answer, no, flag string) error {
-	if why := t.CannotAsk(); why != "" {
+	if why := t.NoPromptReason(); why != "" {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't ask for your approval here",
 			Detail: why + " " + no, Remedy: "add " + flag}
 	}
@@ -102,8 +102,8 @@ func (t *Terminal) Confirm(question, answer, no, flag string) error {
 	return nil
 }
 
-// Interruptible returns a context that is cancelled by the first SIGINT or SIGTERM.
-func Interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
+// CancelOnInterrupt returns a context that is cancelled by the first SIGINT or SIGTERM.
+func CancelOnInterrupt(ctx context.Context) (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 }
 
@@ -113,16 +113,16 @@ type ExitStatus int
 
 func (e ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
-// Explain converts an error to diagnostics, so that every failure is shown in the same form.
-func Explain(err error) diag.Diagnostics {
+// ErrorDiagnostics converts an error to diagnostics, so that every failure is shown in the same form.
+func ErrorDiagnostics(err error) diag.Diagnostics {
 	if errors.Is(err, context.Canceled) {
 		return diag.Diagnostics{{Severity: diag.Error, Summary: "Interrupted", Detail: "Nothing was changed."}}
 	}
 	return diag.From(err)
 }
 
-// WriteLines writes each value as one line of JSON.
-func WriteLines(w io.Writer, lines ...any) error {
+// WriteJSONLines writes each value as one line of JSON.
+func WriteJSONLines(w io.Writer, lines ...any) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 	for _, line := range lines {
@@ -133,20 +133,20 @@ func WriteLines(w io.Writer, lines ...any) error {
 	return nil
 }
 
-// WriteReviewed is like WriteLines, but hides secrets. It is for the output of plans and runs, which pipelines keep,
+// WriteRedactedJSONLines is like WriteJSONLines, but hides secrets. It is for the output of plans and runs, which pipelines keep,
 // and in which a command or a label from the configuration may contain a key.
-func WriteReviewed(w io.Writer, lines ...any) error {
+func WriteRedactedJSONLines(w io.Writer, lines ...any) error {
 	var text bytes.Buffer
-	if err := WriteLines(&text, lines...); err != nil {
+	if err := WriteJSONLines(&text, lines...); err != nil {
 		return err
 	}
 	_, err := w.Write(diag.HideJSON(text.Bytes()))
 	return err
 }
 
-// ShownText returns a value in a form that a terminal can display: unchanged if it is printable, quoted if it has
+// PrintableText returns a value in a form that a terminal can display: unchanged if it is printable, quoted if it has
 // special characters, and in base64 if it is not UTF-8.
-func ShownText(text string) string {
+func PrintableText(text string) string {
 	switch {
 	case !utf8.ValidString(text):
 		return "base64:" + base64.StdEncoding.EncodeToString([]byte(text))

@@ -40,7 +40,7 @@ func (p *page) applicationPage(name, id string) string {
 	all := lists.Filter(p.backups(), func(b *state.Backup) bool { return !isDamaged(b) })
 	backups := lists.Filter(all, func(b *state.Backup) bool { return len(sourcesOfApplication(a, b)) > 0 })
 	if len(backups) == 0 && a.State == verdict.Protected { // the application has no data
-		backups = lists.Filter(all, func(b *state.Backup) bool { return state.Includes(b.Only, name) })
+		backups = lists.Filter(all, func(b *state.Backup) bool { return state.IncludesApplication(b.Only, name) })
 	}
 	p.begin(name, false)
 	p.writeMarkup("<h1>{} ", name)
@@ -109,7 +109,7 @@ func (p *page) writeSourceCard(b *state.Backup, d state.BackupData) {
 		kind, open = "file", "Open"
 	}
 	p.writeMarkup(`<section class="card source"><h2>{} <span class="soft">{} on {}</span></h2>`,
-		state.SourceSubject(d.Name), kind, d.Node)
+		state.SourceVolumeOrPath(d.Name), kind, d.Node)
 	if d.Missing {
 		p.writeMarkup(`<p class="note bad">This backup does not contain this source.</p></section>`)
 		return

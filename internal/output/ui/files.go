@@ -20,7 +20,7 @@ func (p *page) writeBreadcrumbs(at Place, d *state.BackupData) {
 	owner := cmp.Or(d.Application, d.ID())
 	p.writeMarkup(`<p class="soft"><a href="{}">{}</a>, {}</p><h1 class="trail">`,
 		pageURL("application", "name", owner, "backup", at.Backup), owner, p.formatBackupTime(at.Backup))
-	above, name := Place{Backup: at.Backup, Source: at.Source}, state.SourceSubject(d.Name)
+	above, name := Place{Backup: at.Backup, Source: at.Source}, state.SourceVolumeOrPath(d.Name)
 	if d.File { // the source is a single file, and has its name
 		at.Path = ""
 	}
@@ -40,7 +40,7 @@ func (p *page) writeBreadcrumbs(at Place, d *state.BackupData) {
 func (p *page) writePathRestoreCommand(at Place, d *state.BackupData) {
 	isInServer := func(db state.Database) bool {
 		dir, own := path.Join("/", db.Directory), "/"+at.Path
-		return db.Kind != state.SQLite && (state.Within(own, dir) || state.Within(dir, own))
+		return db.Kind != state.SQLite && (state.IsPathWithin(own, dir) || state.IsPathWithin(dir, own))
 	}
 	if at.Path == "" || d.File || slices.ContainsFunc(d.Databases, isInServer) {
 		p.writeSourceRestoreCommand("Restore all of "+d.ID(), p.backup(at.Backup), at.Source)
@@ -127,7 +127,7 @@ func (p *page) missingPathPage(at Place, d *state.BackupData) string {
 }
 
 // writeSearchResults writes the results of a search, with the newest version of each file first.
-func (p *page) writeSearchResults(found Found, err error) {
+func (p *page) writeSearchResults(found SearchResult, err error) {
 	if err != nil {
 		p.writeError(err)
 	}
@@ -155,7 +155,7 @@ func (p *page) writeSearchResults(found Found, err error) {
 		}
 		p.writeMarkup(`<tr><td><a href="{}">{}</a><small>{}</small></td><td class="wide">{}</td>`+
 			`<td>{}<small>in {} since {}</small></td><td class="number">{}</td></tr>`+"\n", v.pageURL(to), v.Path, v.Source,
-			changed, p.formatBackupTime(v.Backup), words.Count(v.Backups, "backup", "backups"), p.formatBackupTime(v.First),
+			changed, p.formatBackupTime(v.Backup), words.Count(v.BackupCount, "backup", "backups"), p.formatBackupTime(v.FirstBackup),
 			size)
 	}
 	p.endTable()

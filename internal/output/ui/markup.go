@@ -85,7 +85,7 @@ func (p *page) end() string {
 // writeRequeenCommand writes a requeen command with the arguments. If an argument has control characters, it writes a
 // note instead.
 func (p *page) writeRequeenCommand(purpose string, arguments ...string) {
-	line := p.Program
+	line := p.CommandPrefix
 	for _, a := range arguments {
 		if replaceControlCharacters(a) != a {
 			p.writeMarkup(`<p class="soft">This name can't be typed. Restore a folder above it.</p>`)

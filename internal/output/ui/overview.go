@@ -15,9 +15,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Public returns the overview as one HTML file that any web server can publish. It names no file, path, address or
+// PublicOverviewHTML returns the overview as one HTML file that any web server can publish. It names no file, path, address or
 // repository.
-func Public(o Overview) string { return (&page{Overview: o, isPublic: true}).overviewPage() }
+func PublicOverviewHTML(o Overview) string {
+	return (&page{Overview: o, isPublic: true}).overviewPage()
+}
 
 func (p *page) overviewPage() string {
 	p.begin(p.Config.Cluster.Name, p.Report == nil && p.Failure == nil)
@@ -45,7 +47,7 @@ func (p *page) writeHeadline() {
 	}
 	classes := map[status.Verdict]string{status.Fine: "good", status.Unsure: "warn", status.Attention: "bad"}
 	class := classes[p.Report.Verdict]
-	problems, _ := p.Report.Items(false)
+	problems, _ := p.Report.MergedFindings(false)
 	text, isClear := p.Report.Headline(problems)
 	if !isClear && p.Report.Verdict == status.Fine {
 		class = "warn"
@@ -76,7 +78,7 @@ func (p *page) writeFindings() {
 	if p.Report == nil {
 		return
 	}
-	problems, notes := p.Report.Items(false)
+	problems, notes := p.Report.MergedFindings(false)
 	if p.isPublic {
 		notes = lists.Filter(notes, func(f status.Finding) bool { return f.Code == diag.SourcesDamaged })
 	}
@@ -89,7 +91,7 @@ func (p *page) writeFindings() {
 		purpose, command, rest := words.CutCommand(f.Remedy)
 		for ; command != ""; purpose, command, rest = words.CutCommand(rest) {
 			if arguments, isOwn := strings.CutPrefix(command, "requeen "); isOwn && !p.isPublic {
-				command = p.Program + " " + arguments
+				command = p.CommandPrefix + " " + arguments
 			}
 			p.writeCommandLine(purpose, command)
 		}
@@ -170,7 +172,7 @@ func (p *page) drillText(d verdict.Drills) string {
 	if p.isPublic {
 		return d.Text(p.formatTime)
 	}
-	return strings.TrimSuffix(d.Text(verdict.Ago(p.Now))+": "+d.Reason, ": ")
+	return strings.TrimSuffix(d.Text(verdict.RelativeTimeFormatter(p.Now))+": "+d.Reason, ": ")
 }
 
 // dataOwnersIn returns the names of the applications with data in the backups, and the IDs of the sources that belong

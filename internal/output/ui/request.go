@@ -72,7 +72,7 @@ func (r *request) servePlace(name string) {
 			at.Source))
 		return
 	}
-	base := path.Base(cmp.Or(at.Path, state.SourceSubject(d.Name)))
+	base := path.Base(cmp.Or(at.Path, state.SourceVolumeOrPath(d.Name)))
 	switch name {
 	case "download":
 		r.serveDownload(base, func(to io.Writer) error { return r.store.WriteFile(r.Context(), at, to) })
@@ -109,7 +109,7 @@ func (r *request) serveDirectory(at Place, d *state.BackupData) {
 func (r *request) serveFile(at Place, d *state.BackupData) {
 	dir, name := path.Split(at.Path)
 	files, err := r.store.List(r.Context(), Place{at.Backup, at.Source, strings.TrimSuffix(dir, "/")})
-	switch f := lists.Pointer(files, func(f *File) bool { return f.Name == name }); {
+	switch f := lists.FindPointer(files, func(f *File) bool { return f.Name == name }); {
 	case err != nil && !errors.Is(err, ErrNoFolder):
 		r.respondError(http.StatusBadGateway, err)
 	case f == nil:

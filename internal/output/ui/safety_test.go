@@ -13,9 +13,9 @@ import (
 
 func TestSafetyIsOnThePrivatePageOnly(t *testing.T) {
 	o := fakeStore{}.Overview(t.Context(), false)
-	o.Report.Repositories = []status.Repository{{Name: "bucket", Safety: &state.Safety{Result: state.Deletable}}}
+	o.Report.Repositories = []status.Repository{{Name: "bucket", Safety: &state.Safety{Result: state.SafetyDeletable}}}
 	const line = "can be deleted from the server"
-	if private, public := (&page{Overview: o}).overviewPage(), Public(o); !strings.Contains(private, line) || strings.Contains(public, line) {
+	if private, public := (&page{Overview: o}).overviewPage(), PublicOverviewHTML(o); !strings.Contains(private, line) || strings.Contains(public, line) {
 		t.Errorf("private:\n%s\npublic:\n%s", private, public)
 	}
 }
@@ -23,7 +23,7 @@ func TestSafetyIsOnThePrivatePageOnly(t *testing.T) {
 func TestThePageGoesStaleWithMaxAge(t *testing.T) {
 	o := fakeStore{}.Overview(t.Context(), false)
 	o.Config.Backups = []schema.Backup{{Name: "state", MaxAge: 2 * time.Hour}}
-	if want := `data-stale="` + o.Report.ObservedAt.Add(4*time.Hour).Format(time.RFC3339); !strings.Contains(Public(o), want) {
+	if want := `data-stale="` + o.Report.ObservedAt.Add(4*time.Hour).Format(time.RFC3339); !strings.Contains(PublicOverviewHTML(o), want) {
 		t.Errorf("the page lacks %s", want)
 	}
 }
@@ -31,7 +31,7 @@ func TestThePageGoesStaleWithMaxAge(t *testing.T) {
 func TestThePageShowsEarlierDamage(t *testing.T) {
 	o := fakeStore{}.Overview(t.Context(), false)
 	o.Report.Findings = []status.Finding{{Severity: status.Note, Code: diag.SourcesDamaged}}
-	if text := Public(o); !strings.Contains(text, "Stored data is damaged") {
+	if text := PublicOverviewHTML(o); !strings.Contains(text, "Stored data is damaged") {
 		t.Error(text)
 	}
 }

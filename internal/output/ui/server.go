@@ -21,12 +21,12 @@ type Server struct {
 // NewServer returns a server with a new token.
 func NewServer(store Store) *Server { return &Server{store: store, token: rand.Text()} }
 
-// Path returns the path of the overview. It is a secret.
-func (s *Server) Path() string { return "/" + s.token + "/" }
+// SecretPath returns the path of the overview. It is a secret.
+func (s *Server) SecretPath() string { return "/" + s.token + "/" }
 
-// Ticket returns a single-use path that redirects to the overview. It is safe to put on a command line, which other
+// SingleUsePath returns a single-use path that redirects to the overview. It is safe to put on a command line, which other
 // users can read.
-func (s *Server) Ticket() string {
+func (s *Server) SingleUsePath() string {
 	ticket := rand.Text()
 	s.ticket.Store(&ticket)
 	return "/" + ticket
@@ -65,7 +65,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		(&request{store: s.store, w: w, Request: r}).serve(name)
 	case isSameSecret(s.token, token), ticket != nil && isSameSecret(*ticket, token) &&
 		s.ticket.CompareAndSwap(ticket, nil):
-		http.Redirect(w, r, s.Path(), http.StatusSeeOther)
+		http.Redirect(w, r, s.SecretPath(), http.StatusSeeOther)
 	default:
 		http.Error(w, "This address is not valid any more. Open the one that requeen ui has printed.", http.StatusForbidden)
 	}

@@ -26,7 +26,7 @@ type Store interface {
 	List(ctx context.Context, dir Place) ([]File, error)
 	// Find returns the versions of the files that match a query. If some backups can't be searched, it returns the
 	// other results with the error.
-	Find(ctx context.Context, q Query) (Found, error)
+	Find(ctx context.Context, q Query) (SearchResult, error)
 	// WriteFile writes a file's content, and WriteFolder a directory as a tar archive.
 	WriteFile(ctx context.Context, file Place, to io.Writer) error
 	WriteFolder(ctx context.Context, dir Place, to io.Writer) error
@@ -38,12 +38,12 @@ type Store interface {
 
 // Overview is a snapshot of the cluster's configuration, repositories and status, from which the pages are built.
 type Overview struct {
-	Config       *schema.Config
-	Repositories []state.Repository
-	Report       *status.Report // nil while the hosts are being checked, or if the check has failed
-	Failure      error          // why the check of the hosts has failed
-	Now          time.Time      // in the reader's time zone
-	Program      string         // the beginning of each command, such as requeen -chdir=prod
+	Config        *schema.Config
+	Repositories  []state.Repository
+	Report        *status.Report // nil while the hosts are being checked, or if the check has failed
+	Failure       error          // why the check of the hosts has failed
+	Now           time.Time      // in the reader's time zone
+	CommandPrefix string         // the beginning of each command, such as requeen -chdir=prod
 }
 
 // Place identifies a path inside one source of a backup. The path "" is the source's root.
@@ -65,8 +65,8 @@ type Query struct {
 	Text, Path string
 }
 
-// Found is the result of a Query.
-type Found struct {
+// SearchResult is the result of a Query.
+type SearchResult struct {
 	Versions   []Version
 	Unsearched []string // the sources that can't be searched, because they are stored as streams
 }
@@ -76,8 +76,8 @@ type Found struct {
 type Version struct {
 	File
 	Place
-	First   string // the ID of the first backup that holds the version
-	Backups int
+	FirstBackup string // the ID of the first backup that holds the version
+	BackupCount int
 }
 
 // backups returns each backup once, newest first. It prefers an undamaged copy if several repositories hold the backup.

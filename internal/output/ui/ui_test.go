@@ -32,7 +32,7 @@ func backupOf(daysAgo int) state.Backup {
 type fakeStore struct{ Store }
 
 func (fakeStore) Overview(context.Context, bool) Overview {
-	return Overview{Now: today, Program: "requeen",
+	return Overview{Now: today, CommandPrefix: "requeen",
 		Config: &schema.Config{Cluster: schema.Cluster{Name: "prod"}, Backups: []schema.Backup{{Name: "state", Repository: "nas"}},
 			Repositories: []schema.Repository{{Name: "nas", URL: "sftp://me@nas/secret-place"}}},
 		Repositories: []state.Repository{{Name: "nas", URL: "sftp://me@nas/secret-place", Looked: state.Present, Backups: []state.Backup{backupOf(0)}}},
@@ -79,19 +79,19 @@ func get(t *testing.T, s *Server, host, target string) *httptest.ResponseRecorde
 
 func TestGuards(t *testing.T) {
 	s := NewServer(fakeStore{})
-	ticket := s.Ticket()
+	ticket := s.SingleUsePath()
 	for _, c := range []struct {
 		host, target string
 		code         int
 	}{
-		{"127.0.0.1:8642", s.Path(), http.StatusOK},
-		{"localhost:9000", s.Path(), http.StatusOK},
-		{"localhost.example:8642", s.Path(), http.StatusForbidden},
+		{"127.0.0.1:8642", s.SecretPath(), http.StatusOK},
+		{"localhost:9000", s.SecretPath(), http.StatusOK},
+		{"localhost.example:8642", s.SecretPath(), http.StatusForbidden},
 		{"127.0.0.1:8642", "/", http.StatusForbidden},
-		{"127.0.0.1:8642", NewServer(nil).Path(), http.StatusForbidden},
+		{"127.0.0.1:8642", NewServer(nil).SecretPath(), http.StatusForbidden},
 		{"127.0.0.1:8642", ticket, http.StatusSeeOther},
 		{"127.0.0.1:8642", ticket, http.StatusForbidden},
-		{"127.0.0.1:8642", s.Path() + "dump", http.StatusMethodNotAllowed},
+		{"127.0.0.1:8642", s.SecretPath() + "dump", http.StatusMethodNotAllowed},
 	} {
 		if w := get(t, s, c.host, c.target); w.Code != c.code {
 			t.Errorf("%s%s: status %d, want %d", c.host, c.target, w.Code, c.code)
@@ -102,7 +102,7 @@ func TestGuards(t *testing.T) {
 func TestNamesStayText(t *testing.T) {
 	s, at := NewServer(fakeStore{}), Place{backupOf(0).ID, "volume.uploads", hostile}
 	for _, target := range []string{"", pageURL("application", "name", hostile), at.pageURL("files"), at.pageURL("file"), at.pageURL("tables")} {
-		if text := get(t, s, "localhost", s.Path()+target).Body.String(); strings.Contains(text, "<img") || !strings.Contains(text, "&lt;img") {
+		if text := get(t, s, "localhost", s.SecretPath()+target).Body.String(); strings.Contains(text, "<img") || !strings.Contains(text, "&lt;img") {
 			t.Errorf("%q does not show the name as text", target)
 		}
 	}
@@ -110,7 +110,7 @@ func TestNamesStayText(t *testing.T) {
 
 func TestLargeFolderIsPaged(t *testing.T) {
 	s := NewServer(fakeStore{})
-	text := get(t, s, "localhost", s.Path()+Place{backupOf(0).ID, "volume.uploads", ""}.pageURL("files")+"&page=9999").Body.String()
+	text := get(t, s, "localhost", s.SecretPath()+Place{backupOf(0).ID, "volume.uploads", ""}.pageURL("files")+"&page=9999").Body.String()
 	if rows := strings.Count(text, "<tr><td>"); rows != pageSize || !strings.Contains(text, ">file-49999<") {
 		t.Errorf("the last page has %d rows, or lacks the last file", rows)
 	}
@@ -124,7 +124,7 @@ func TestPlacesThatAreNoFolders(t *testing.T) {
 		Place{id, "volume.uploads", "gone/a"}.pageURL("file"):     "This backup does not contain this path.",
 		Place{id, "volume.uploads", ""}.pageURL("files"):          "link to releases/7",
 	} {
-		if !strings.Contains(get(t, s, "localhost", s.Path()+target).Body.String(), want) {
+		if !strings.Contains(get(t, s, "localhost", s.SecretPath()+target).Body.String(), want) {
 			t.Errorf("%s lacks %q", target, want)
 		}
 	}
@@ -133,7 +133,7 @@ func TestPlacesThatAreNoFolders(t *testing.T) {
 func TestBackupHasOneTime(t *testing.T) {
 	s := NewServer(fakeStore{})
 	for _, target := range []string{pageURL("application", "name", "shop"), Place{backupOf(0).ID, "volume.uploads", ""}.pageURL("files")} {
-		if !strings.Contains(get(t, s, "localhost", s.Path()+target).Body.String(), "10 Mar 2026, 03:01") {
+		if !strings.Contains(get(t, s, "localhost", s.SecretPath()+target).Body.String(), "10 Mar 2026, 03:01") {
 			t.Errorf("%s lacks the time of the manifest", target)
 		}
 	}
@@ -143,7 +143,7 @@ func TestFailedDownloadIsNoFile(t *testing.T) {
 	s := NewServer(fakeStore{})
 	server := httptest.NewServer(s)
 	defer server.Close()
-	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+s.Path()+Place{backupOf(0).ID, "volume.uploads", "a.html"}.pageURL("download"), nil)
+	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+s.SecretPath()+Place{backupOf(0).ID, "volume.uploads", "a.html"}.pageURL("download"), nil)
 	answer, err := server.Client().Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -156,13 +156,13 @@ func TestFailedDownloadIsNoFile(t *testing.T) {
 
 func TestEarlyFailureOfADownloadIsShown(t *testing.T) {
 	s := NewServer(fakeStore{})
-	if w := get(t, s, "localhost", s.Path()+Place{backupOf(0).ID, "volume.uploads", ""}.pageURL("folder")); w.Code == http.StatusOK || !strings.Contains(w.Body.String(), "key is missing") {
+	if w := get(t, s, "localhost", s.SecretPath()+Place{backupOf(0).ID, "volume.uploads", ""}.pageURL("folder")); w.Code == http.StatusOK || !strings.Contains(w.Body.String(), "key is missing") {
 		t.Errorf("status %d: %s", w.Code, w.Body)
 	}
 }
 
 func TestPublicPageNamesNoPlace(t *testing.T) {
-	text := Public(fakeStore{}.Overview(t.Context(), false))
+	text := PublicOverviewHTML(fakeStore{}.Overview(t.Context(), false))
 	if strings.Contains(text, "secret-place") || strings.Contains(text, "<a ") || !strings.Contains(text, "<td>shop</td>") || !strings.Contains(text, ">1 problem<") {
 		t.Error(text)
 	}

@@ -182,7 +182,7 @@ func notHeld(b state.Backup) (list []string) {
 		list = append(list, db.Words()+", whose files were not in a volume")
 	}
 	lacking := slices.DeleteFunc(slices.Clone(b.Data), func(d state.BackupData) bool { return !d.Found || !d.Missing })
-	for _, group := range words.Alike(lacking, func(d state.BackupData) string { return d.Node }) {
+	for _, group := range words.GroupBy(lacking, func(d state.BackupData) string { return d.Node }) {
 		list = append(list, fmt.Sprintf("%s on %s, which could not be read", words.Few(missing(state.Backup{Data: group}), mostRows), group[0].Node))
 	}
 	if len(b.Excluded) > 0 {
@@ -224,7 +224,7 @@ func DrilledSources(b state.Backup, data []state.DrillData, all bool) (lines []s
 			lines = append(lines, DrilledData(d))
 		}
 	}
-	for _, group := range words.Alike(passed, func(d state.DrillData) string { return fmt.Sprint(d.Unpacked) }) {
+	for _, group := range words.GroupBy(passed, func(d state.DrillData) string { return fmt.Sprint(d.Unpacked) }) {
 		sum := state.DrillData{Source: words.Count(len(group), "discovered source", "discovered sources"),
 			Unpacked: group[0].Unpacked}
 		for _, d := range group {
@@ -233,7 +233,7 @@ func DrilledSources(b state.Backup, data []state.DrillData, all bool) (lines []s
 		lines = append(lines, DrilledData(sum))
 	}
 	for _, db := range (&state.Drill{Data: data}).Databases() {
-		lines = append(lines, DrilledDatabase(db))
+		lines = append(lines, DescribeDrilledDatabase(db))
 	}
 	return lines
 }
@@ -256,7 +256,7 @@ func (s Screen) containers(b state.Backup, row func(label, text string)) {
 		} else if !c.Running {
 			note = "stopped"
 		}
-		rows = append(rows, []string{plain(state.ContainerPart + "." + c.Name), plain(c.Node), plain(c.Image), note})
+		rows = append(rows, []string{plain(state.ContainerIDKind + "." + c.Name), plain(c.Node), plain(c.Image), note})
 	}
 	s.table("    ", rows[0], rows[1:])
 	s.writeOmittedRowsHint("    ", rest, "-all")

@@ -26,8 +26,8 @@ func drillVerb(kind string) string {
 	return "started"
 }
 
-// DrilledDatabase returns a clause with the result of a drill for one database.
-func DrilledDatabase(db state.DrillDatabase) string {
+// DescribeDrilledDatabase returns a clause with the result of a drill for one database.
+func DescribeDrilledDatabase(db state.DrillDatabase) string {
 	switch {
 	case db.Untried != "":
 		return db.Words() + " was not " + drillVerb(db.Kind) + ": " + words.Clause(db.Untried)

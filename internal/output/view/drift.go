@@ -105,12 +105,12 @@ func (s Screen) Unseen(list []plan.Unseen) {
 	if len(list) > 0 {
 		s.printf("%s\n", s.paint(yellow, "Could not be checked:"))
 	}
-	var texts []words.OfNode
+	var texts []words.NodeMessage
 	for _, u := range list {
 		name := cmp.Or(u.Node, fmt.Sprintf("repository %q", u.Repository))
-		texts = append(texts, words.OfNode{Node: u.Node, Text: name + ": " + u.Reason})
+		texts = append(texts, words.NodeMessage{Node: u.Node, Text: name + ": " + u.Reason})
 	}
-	for _, text := range words.Once(texts) {
+	for _, text := range words.MergeNodeMessages(texts) {
 		s.paragraph("  ", text)
 	}
 }

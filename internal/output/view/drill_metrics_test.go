@@ -15,8 +15,8 @@ func TestProofsAreShown(t *testing.T) {
 		stacks(3)(cfg, st)
 		cfg.Backups[0].Applications = &schema.Applications{}
 		at := st.ObservedAt.AddDate(0, 0, -3)
-		st.Repositories[0].Proofs = []state.Proof{{Application: "app000", At: at, Result: state.Proved, Took: 14 * time.Second},
-			{Application: "app001", At: at, Result: state.NotJudged, Reason: "it is privileged"}}
+		st.Repositories[0].Proofs = []state.Proof{{Application: "app000", At: at, Result: state.ProofPassed, Took: 14 * time.Second},
+			{Application: "app001", At: at, Result: state.ProofInconclusive, Reason: "it is privileged"}}
 	})
 	const want = "Drills: 0 of 3 proved, 1 only started, 1 not judged (oldest 3 d ago)"
 	if text := shown(view.Screen{Width: 80}, func(s view.Screen) { s.Status(r, true) }); !strings.Contains(text, want) || !strings.Contains(text, "it is privileged") ||

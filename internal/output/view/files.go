@@ -11,15 +11,15 @@ import (
 type Version struct {
 	Source, Path   string
 	IsDirectory    bool
-	IsSource       bool  // the whole source is this one file
+	IsWholeSource  bool  // the whole source is this one file
 	Size, Modified int64 // bytes, and seconds since 1970
 }
 
 // FoundFile is a version of a file that a search has found, with the backups that hold it.
 type FoundFile struct {
 	Version
-	First, Last string // the IDs of the first and the last of those backups
-	Backups     int
+	FirstBackup, LastBackup string // the IDs of the first and the last of those backups
+	BackupCount             int
 }
 
 // maxShownVersions is how many versions of files a search shows without the flag -all.
@@ -36,7 +36,7 @@ func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
 		shown = list[earlier:]
 		s.writeOmittedRowsHint("", words.Count(earlier, "version is", "versions are")+" not shown", "-all")
 	}
-	for _, versions := range words.Alike(shown, func(f FoundFile) string { return f.Source + "/" + f.Path }) {
+	for _, versions := range words.GroupBy(shown, func(f FoundFile) string { return f.Source + "/" + f.Path }) {
 		s.printf("%s  %s\n", plain(versions[0].Source), s.paint(bold, plain(versions[0].Path)))
 		var rows [][]string
 		for _, v := range versions {
@@ -44,9 +44,9 @@ func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
 			if v.IsDirectory {
 				size, changed = "directory", ""
 			}
-			span := "in " + v.Last
-			if v.Backups > 1 {
-				span = fmt.Sprintf("in %d backups, %s to %s", v.Backups, v.First, v.Last)
+			span := "in " + v.LastBackup
+			if v.BackupCount > 1 {
+				span = fmt.Sprintf("in %d backups, %s to %s", v.BackupCount, v.FirstBackup, v.LastBackup)
 			}
 			rows = append(rows, []string{size, changed, span})
 		}
@@ -58,9 +58,9 @@ func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
 
 // fileRestoreAdvice returns a text that ends with the command that restores a version of a file, on a line of its own.
 func fileRestoreAdvice(f FoundFile, apply string) string {
-	command := apply + " -restore=" + f.Last + " -only=" + words.Argument(plain(f.Source))
+	command := apply + " -restore=" + f.LastBackup + " -only=" + words.Argument(plain(f.Source))
 	switch {
-	case f.IsSource:
+	case f.IsWholeSource:
 		return "To restore the last version listed, which restarts the applications that use it:\n" + command
 	case plain(f.Path) != f.Path:
 		return "The path of the last version listed can't be typed. Restore a folder above it instead:\n" + command +

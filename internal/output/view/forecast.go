@@ -96,7 +96,7 @@ func (v planView) forecastDiff() (diff layout.Diff) {
 		return f.Refused || !v.isCurrentProblem(f.Name+" "+f.Text, f.Remedy)
 	})
 	key := func(f plan.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }
-	for _, group := range words.Alike(news, key) {
+	for _, group := range words.GroupBy(news, key) {
 		f, action, most := group[0], layout.Update, mostRows
 		switch {
 		case f.Outcome.IsTrouble():

@@ -30,12 +30,12 @@ func LossRows(list []document.Loss, now time.Time, isAll bool) (rows [][]string,
 		return []string{describeLostHosts(group), swarm, describeAffectedApplications(group), describeDataLoss(group, now),
 			describeRecoveryMethod(l)}
 	}
-	groups := words.Alike(list, func(l document.Loss) string {
+	groups := words.GroupBy(list, func(l document.Loss) string {
 		names := lists.Map(l.Applications, func(f plan.Forecast) string { return f.Name })
 		return fmt.Sprint(l.Kind, l.Change, cells(l)[1:], l.Unsaved, names)
 	})
 	if len(groups) > maxLossRows && !isAll {
-		groups = words.Alike(list, func(l document.Loss) string {
+		groups = words.GroupBy(list, func(l document.Loss) string {
 			return fmt.Sprint(l.Kind, l.Change, l.Swarm, describeRecoveryMethod(l), l.DataAsOf.IsZero(), l.IntervalSeconds,
 				len(l.Unsaved) > 0, len(l.Unchecked) > 0,
 				lists.Set(lists.Map(l.Applications, func(f plan.Forecast) document.Outcome { return f.Outcome })))
@@ -83,7 +83,7 @@ func describeAffectedApplications(group []document.Loss) string {
 		return slices.Index(document.Outcomes, a.Outcome) - slices.Index(document.Outcomes, b.Outcome)
 	})
 	var parts []string
-	for _, alike := range words.Alike(all, func(f plan.Forecast) string { return lossVerbs(f)[0] }) {
+	for _, alike := range words.GroupBy(all, func(f plan.Forecast) string { return lossVerbs(f)[0] }) {
 		verbs := lossVerbs(alike[0])
 		names := lists.Set(lists.Map(alike, func(f plan.Forecast) string {
 			differs := func(o plan.Forecast) bool { return o.Application == f.Application && lossVerbs(o) != verbs }
@@ -221,7 +221,7 @@ func lossDiff(list []document.Loss, now time.Time) (diff layout.Diff) {
 		diff = append(diff, change)
 	}
 	diff = append(diff, alertDiff(notes)...)
-	for _, group := range words.Alike(byChange["better"], func(l document.Loss) string { return string(l.Kind) }) {
+	for _, group := range words.GroupBy(byChange["better"], func(l document.Loss) string { return string(l.Kind) }) {
 		diff = append(diff, changeOf(layout.Add, "", "Losing "+describeLostHosts(group)+
 			" would then do less additional harm."))
 	}

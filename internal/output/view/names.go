@@ -25,7 +25,7 @@ func names(title, node string) bool {
 			return false
 		}
 		from += at
-		if !words.OfName(utf8.DecodeLastRuneInString(title[:from])) && !words.OfName(utf8.DecodeRuneInString(title[from+len(node):])) {
+		if !words.IsNameRune(utf8.DecodeLastRuneInString(title[:from])) && !words.IsNameRune(utf8.DecodeRuneInString(title[from+len(node):])) {
 			return true
 		}
 	}

@@ -114,7 +114,7 @@ func (v planView) conditions() layout.Block {
 		if v.isApprovedByReview {
 			how = "Approving " + words.List(v.approvals) + " is part of this review."
 		}
-		approval = layout.Paragraph{Label: "Approval", Tone: layout.Critical, Text: Stake(v.Plan, v.approvals) + ". " + how}
+		approval = layout.Paragraph{Label: "Approval", Tone: layout.Critical, Text: DescribeApprovalReason(v.Plan, v.approvals) + ". " + how}
 	}
 	if until := v.BegunUntil(); !until.IsZero() {
 		expiry.Text = "Valid until " + stamp(until) + ", for one run."

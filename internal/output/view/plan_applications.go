@@ -54,7 +54,7 @@ func largestApplications(sources []plannedSource) layout.Block {
 		}
 		return sum
 	}
-	all := words.Alike(sources, func(source plannedSource) string { return source.application })
+	all := words.GroupBy(sources, func(source plannedSource) string { return source.application })
 	slices.SortFunc(all, func(a, b []plannedSource) int { return cmp.Compare(name(a), name(b)) })
 	shown, _ := largestBy(all, maxApplicationRows, size)
 	table := layout.Table{Header: []string{"APPLICATION", "NODE", "SIZE", "DATA"}}

@@ -34,8 +34,8 @@ func hazardNeedsApproval(p *plan.Plan, h plan.Hazard) bool {
 	return slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.ID == h.Step && s.Risk == plan.Destructive })
 }
 
-// Stake returns a sentence, without its full stop, on why a plan needs the approvals.
-func Stake(p *plan.Plan, approvals []string) string {
+// DescribeApprovalReason returns a sentence, without its full stop, on why a plan needs the approvals.
+func DescribeApprovalReason(p *plan.Plan, approvals []string) string {
 	if isOntoEmptyHosts(p, approvals) {
 		return "This plan restores a backup onto hosts that are in no swarm"
 	}

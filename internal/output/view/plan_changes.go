@@ -133,7 +133,7 @@ func (v planView) accessChanges() (diff layout.Diff) {
 	steps := lists.Filter(v.Steps, func(s plan.Step) bool {
 		return s.Schedule != nil && s.Schedule.Access != nil && s.Schedule.Access.On != s.Node
 	})
-	for _, group := range words.Alike(steps, func(s plan.Step) string {
+	for _, group := range words.GroupBy(steps, func(s plan.Step) string {
 		return fmt.Sprintln(s.Kind, s.Schedule.Backup, s.Schedule.Access.On, s.Schedule.Access.User)
 	}) {
 		s, action := group[0].Schedule, layout.Remove

@@ -27,7 +27,7 @@ type message struct {
 // compared with the texts about other subjects.
 func (m message) withoutSubject(text string) string {
 	for _, name := range append([]string{m.subject}, m.aliases...) {
-		text = words.AnyNode(text, name)
+		text = words.MaskNodeInMessage(text, name)
 	}
 	return text
 }
@@ -37,12 +37,12 @@ var sourceIDPattern = regexp.MustCompile(`\b(?:volume|directory|image|database|c
 // messageBody returns the texts of a group of messages that share a remedy, and that remedy. A text that applies to
 // several subjects appears once, and each subject keeps its own commands.
 func messageBody(group []message, namesAll bool) (texts []string, remedy layout.Block) {
-	for _, alike := range words.Alike(group, func(m message) string { return m.withoutSubject(m.text) }) {
-		others := words.Others(alike, func(m message) string { return m.subject })
+	for _, alike := range words.GroupBy(group, func(m message) string { return m.withoutSubject(m.text) }) {
+		others := words.OtherNodeNames(alike, func(m message) string { return m.subject })
 		if !namesAll {
 			others = abbreviateNames(others)
 		}
-		texts = append(texts, words.AlsoTrue(alike[0].text, others))
+		texts = append(texts, words.AppendAlsoTrueFor(alike[0].text, others))
 	}
 	var commands, hcl []string
 	for _, m := range group {
@@ -82,8 +82,8 @@ func unmetGoalDiagnostics(list []plan.Unmet, isVerbose bool) (diagnostics layout
 		keyByCause[cause] = cmp.Or(keyByCause[cause], m.code+m.withoutSubject(m.goal)+"\n"+m.withoutSubject(m.remedy))
 		return keyByCause[cause]
 	}
-	for _, group := range words.Alike(messages, key) {
-		causes := lists.Map(words.Alike(group, func(m message) string { return m.text }), func(same []message) message {
+	for _, group := range words.GroupBy(messages, key) {
+		causes := lists.Map(words.GroupBy(group, func(m message) string { return m.text }), func(same []message) message {
 			return same[0]
 		})
 		texts, _ := messageBody(causes, true)
@@ -103,9 +103,9 @@ func unmetGoalDiagnostics(list []plan.Unmet, isVerbose bool) (diagnostics layout
 // unplannedWork returns a sentence for each kind of work that a group of unmet goals leaves out.
 func unplannedWork(group []message) (sentences []string) {
 	work := lists.Filter(group, func(m message) bool { return goaltext.NamesWork(m.goal) })
-	for _, alike := range words.Alike(work, func(m message) string { return m.withoutSubject(m.goal) }) {
+	for _, alike := range words.GroupBy(work, func(m message) string { return m.withoutSubject(m.goal) }) {
 		goal := alike[0].goal
-		if others := words.Others(alike, func(m message) string { return m.subject }); len(others) > 0 {
+		if others := words.OtherNodeNames(alike, func(m message) string { return m.subject }); len(others) > 0 {
 			goal += " (also " + words.List(others) + ")"
 		}
 		sentences = append(sentences, goaltext.NotPlanned(goal))
@@ -125,7 +125,7 @@ func withConsequencesMerged(hazards []plan.Hazard) []plan.Hazard {
 	hazards = slices.Clone(hazards)
 	var independent []*plan.Hazard
 	for i, h := range hazards {
-		cause := lists.Pointer(hazards, func(o *plan.Hazard) bool {
+		cause := lists.FindPointer(hazards, func(o *plan.Hazard) bool {
 			mayFollow := h.Code == diag.NodeNotChecked || h.Code == diag.DataLeftOut
 			return mayFollow && h.Node != "" && o.Node == h.Node && o.Code == diag.HostUnreachable
 		})
@@ -162,11 +162,11 @@ func (v planView) hazardDiagnostics(isSelected func(plan.Hazard) bool) (diagnost
 		m := v.hazardMessage(h)
 		return fmt.Sprint(hazardNeedsApproval(v.Plan, h), h.Code, m.withoutSubject(m.remedy))
 	}
-	for _, group := range words.Alike(lists.Filter(v.Hazards, isSelected), key) {
+	for _, group := range words.GroupBy(lists.Filter(v.Hazards, isSelected), key) {
 		code, needsApproval := group[0].Code, hazardNeedsApproval(v.Plan, group[0])
 		texts, remedy := messageBody(lists.Map(group, v.hazardMessage), needsApproval || v.isReview)
 		if len(texts) == 1 && len(group) > 1 && v.coversAllReplaced(group) {
-			texts[0] = words.AlsoTrue(group[0].Text, []string{"all data that is listed as replaced above"})
+			texts[0] = words.AppendAlsoTrueFor(group[0].Text, []string{"all data that is listed as replaced above"})
 		}
 		d := layout.Diagnostic{Label: "Warning", Tone: layout.Warning, Summary: cmp.Or(codeTitle(code), "see below"),
 			Code: code}
@@ -216,7 +216,7 @@ func (v planView) hazardMessage(h plan.Hazard) message {
 	case isSourceStep(step):
 		m.subject = sourceID(step)
 		m.aliases = []string{blockName("volume", step.DataRestore.Volume), step.DataRestore.Path,
-			"the anonymous volume " + state.SourceSubject(step.DataRestore.Name)}
+			"the anonymous volume " + state.SourceVolumeOrPath(step.DataRestore.Name)}
 	case address != "":
 		m.subject, m.aliases = address, []string{state.HostOf(address)}
 	default:

@@ -34,7 +34,7 @@ func laterSteps(p *plan.Plan) (steps []laterStep) {
 		return nil // apply runs nothing for a plan without steps
 	}
 	byApplications := func(b document.FollowingBackup) string { return strings.Join(b.Only, ",") }
-	for _, group := range words.Alike(p.FollowingBackups(), byApplications) {
+	for _, group := range words.GroupBy(p.FollowingBackups(), byApplications) {
 		steps = append(steps, laterBackupStep(p, group))
 	}
 	if len(steps) > 0 && len(p.BackupStops) > 0 {

@@ -21,7 +21,7 @@ import (
 // share an entry.
 func (v planView) nodeChanges() (diff layout.Diff) {
 	var all []layout.Change
-	byEntry := words.Alike(v.Steps, func(s plan.Step) string {
+	byEntry := words.GroupBy(v.Steps, func(s plan.Step) string {
 		isJoining := func(o plan.Step) bool { return o.Kind == plan.Join && o.Node == s.Node }
 		if s.Node != "" && slices.ContainsFunc(v.Steps, isJoining) {
 			return s.Node
@@ -34,7 +34,7 @@ func (v planView) nodeChanges() (diff layout.Diff) {
 		}
 	}
 	key := func(c layout.Change) string { return fmt.Sprintln(c.Action, c.Note, c.Attributes) }
-	for _, group := range words.Alike(all, key) {
+	for _, group := range words.GroupBy(all, key) {
 		if len(group) <= fewSteps || v.isVerbose {
 			for _, c := range group {
 				diff = append(diff, changeOf(c.Action, blockName("node", c.Subject), c.Note, c.Attributes...))
@@ -55,7 +55,7 @@ func nodeChange(steps []plan.Step) layout.Change {
 	c := changeOf(layout.Update, onNode(steps[0]), "")
 	set := func(attributes ...layout.Attribute) {
 		for _, a := range attributes {
-			earlier := lists.Pointer(c.Attributes, func(e *layout.Attribute) bool { return e.Name == a.Name })
+			earlier := lists.FindPointer(c.Attributes, func(e *layout.Attribute) bool { return e.Name == a.Name })
 			if earlier != nil {
 				earlier.New = a.New
 			} else {
@@ -117,7 +117,7 @@ func nodeAttributes(old, next *document.NodeChange) (list []layout.Attribute) {
 	}
 	value := func(labels map[string]string, key string) string {
 		if text, isSet := labels[key]; isSet {
-			return strconv.Quote(sensitive.Label(key, text))
+			return strconv.Quote(sensitive.MaskLabel(key, text))
 		}
 		return "null"
 	}
@@ -144,13 +144,13 @@ func withMaskedLabels(step plan.Step) plan.Step {
 	for _, field := range []**document.NodeChange{&step.Change, &step.OldNode} {
 		if *field != nil {
 			change := **field
-			change.Labels = sensitive.Labels(change.Labels)
+			change.Labels = sensitive.MaskLabels(change.Labels)
 			*field = &change
 		}
 	}
 	if step.Join != nil {
 		join := *step.Join
-		join.Labels = sensitive.Labels(join.Labels)
+		join.Labels = sensitive.MaskLabels(join.Labels)
 		step.Join = &join
 	}
 	return step

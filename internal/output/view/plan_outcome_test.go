@@ -64,7 +64,7 @@ func TestAnOutcomeHidesNoLoss(t *testing.T) {
 
 func TestAnEarlierReleasesPlanShowsSideEffects(t *testing.T) {
 	p := panelPlan(t, "rollback")
-	restore := lists.Pointer(p.Steps, func(s *plan.Step) bool { return s.Kind == plan.RestoreVolume })
+	restore := lists.FindPointer(p.Steps, func(s *plan.Step) bool { return s.Kind == plan.RestoreVolume })
 	restore.Reason += " The job runs again."
 	p.Steps = append(p.Steps, plan.Step{ID: 90, Kind: plan.RetireOld, Reason: "Takes w1 out of the swarm."},
 		plan.Step{ID: 91, Kind: plan.Adapt, Reason: "Connects a to the network b. A service gets new tasks for that."})

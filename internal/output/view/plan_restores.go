@@ -24,7 +24,7 @@ func (v planView) restoreSections() (sections layout.Document) {
 		}
 		return ""
 	}
-	for _, steps := range words.Alike(v.Steps, backupOf) {
+	for _, steps := range words.GroupBy(v.Steps, backupOf) {
 		heading := "Restored from backup " + backupOf(steps[0])
 		if o := lists.Find(steps, func(s plan.Step) bool { return s.Origin != nil }).Origin; o != nil {
 			heading += fmt.Sprintf(" (%s, %s ago)", words.Time(o.TakenAt), words.Span(v.PlannedAt.Sub(o.TakenAt)))
@@ -32,7 +32,7 @@ func (v planView) restoreSections() (sections layout.Document) {
 		var diff layout.Diff
 		isHarmless := func(s plan.Step) bool { return isSourceStep(s) && s.Risk != plan.Destructive }
 		if harmless := lists.Filter(steps, isHarmless); len(harmless) > mostRows && !v.isVerbose {
-			diff = lists.Map(words.Alike(harmless, restoreCondition), restoredSourcesSummary)
+			diff = lists.Map(words.GroupBy(harmless, restoreCondition), restoredSourcesSummary)
 			steps = slices.DeleteFunc(steps, isHarmless)
 		}
 		for _, step := range steps {

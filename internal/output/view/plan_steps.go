@@ -86,10 +86,10 @@ func (v planView) stepTable() layout.Table {
 // stepGroups groups the plan's steps by table row. More than fewSteps steps that differ only in their nodes or sources
 // share one row, unless the output is verbose.
 func (v planView) stepGroups() (groups [][]plan.Step) {
-	for _, group := range words.Alike(v.Steps, func(step plan.Step) string {
+	for _, group := range words.GroupBy(v.Steps, func(step plan.Step) string {
 		action := v.describeAction(step)
 		if isSourceStep(step) {
-			action = words.AnyNode(action, sourceID(step))
+			action = words.MaskNodeInMessage(action, sourceID(step))
 		}
 		return fmt.Sprintln(step.Kind, v.displayedRisk(step), action, v.stepDetails(step))
 	}) {
@@ -209,7 +209,7 @@ func describeDatabaseMethods(sources []plan.DataSource) (text string) {
 			text += commandText("Dumps "+d.ID()+" in "+d.Dump.Service, commandLine(d.Dump.Command))
 		}
 	}
-	for _, group := range words.Alike(databases, func(d state.Database) string { return d.Method }) {
+	for _, group := range words.GroupBy(databases, func(d state.Database) string { return d.Method }) {
 		names := lists.AppendNew(nil, lists.Map(group, state.Database.Words)...)
 		text += "Copies " + words.Few(names, mostRows) + " " + group[0].MethodWords() + ".\n"
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Ways returns the remedies for a problem of a service or container as one text, including how to accept the problem on
+// RemedyText returns the remedies for a problem of a service or container as one text, including how to accept the problem on
 // purpose.
-func Ways(t document.Trouble) (text string) {
+func RemedyText(t document.Trouble) (text string) {
 	for _, way := range remediesOf(t) {
 		if text != "" {
 			text = strings.TrimSuffix(text, ".") + ". "
@@ -26,7 +26,7 @@ func Ways(t document.Trouble) (text string) {
 }
 
 func remediesOf(t document.Trouble) []string {
-	remedies := []string{t.Remedy, t.IfDisposable, health.GivingUp(health.State(t.State), t.GiveUp)}
+	remedies := []string{t.Remedy, t.IfDisposable, health.GiveUpAdvice(health.State(t.State), t.GiveUp)}
 	return lists.Filter(remedies, func(way string) bool { return way != "" })
 }
 
@@ -34,7 +34,7 @@ func remediesOf(t document.Trouble) []string {
 // an entry. If isShort is true, it lists only the first few of those that fail no apply. dir is the value of -chdir.
 func problemDiff(troubles []document.Trouble, dir string, isShort bool) (diff layout.Diff) {
 	withDir := strings.NewReplacer(": requeen ", ": "+Typed(dir, ""), "; requeen ", "; "+Typed(dir, ""))
-	groups := words.Alike(troubles, func(t document.Trouble) string { return fmt.Sprint(t.Text, t.Fails, remediesOf(t)) })
+	groups := words.GroupBy(troubles, func(t document.Trouble) string { return fmt.Sprint(t.Text, t.Fails, remediesOf(t)) })
 	for i, group := range groups {
 		action, text := layout.Update, plain(group[0].Text)
 		if group[0].Fails {
@@ -54,8 +54,8 @@ func problemDiff(troubles []document.Trouble, dir string, isShort bool) (diff la
 	return diff
 }
 
-// FailingTroubles writes the problems of services and containers that make an apply fail. dir is the value of -chdir.
-func (s Screen) FailingTroubles(troubles []document.Trouble, dir string) {
+// FailingProblems writes the problems of services and containers that make an apply fail. dir is the value of -chdir.
+func (s Screen) FailingProblems(troubles []document.Trouble, dir string) {
 	if len(troubles) > 0 {
 		s.printf("\n")
 		s.writeDocument(layout.Section{
@@ -68,7 +68,7 @@ func (s Screen) FailingTroubles(troubles []document.Trouble, dir string) {
 // isCurrentProblem reports whether the plan's list of current problems already shows a sentence with its remedy.
 func (v planView) isCurrentProblem(sentence, remedy string) bool {
 	return slices.ContainsFunc(v.Troubles, func(t document.Trouble) bool {
-		return t.Fails && sentence == t.Name+" "+t.Text && strings.Contains(Ways(t), words.Clause(remedy))
+		return t.Fails && sentence == t.Name+" "+t.Text && strings.Contains(RemedyText(t), words.Clause(remedy))
 	})
 }
 

@@ -25,7 +25,7 @@ func describeProtectionChange(p *plan.Plan) string {
 // changes if it is false.
 func protectionDiff(p *plan.Plan, isLess bool) (diff layout.Diff) {
 	changes := lists.Filter(p.Protection, func(c plan.ProtectionChange) bool { return c.Less == isLess })
-	for _, block := range words.Alike(changes, func(c plan.ProtectionChange) string { return c.Backup }) {
+	for _, block := range words.GroupBy(changes, func(c plan.ProtectionChange) string { return c.Backup }) {
 		// A pull request's comment keeps or omits a change as a whole, so no change may be very long.
 		for some := range slices.Chunk(block, mostNames) {
 			attributes := lists.Map(some, protectionAttribute)

@@ -27,7 +27,7 @@ func (v planView) expectedResult() layout.Paragraph {
 }
 
 func resultSentence(result outcome.Result) string {
-	open := result.DependsOn()
+	open := result.DecidingWorkloads()
 	switch {
 	case result.Fails() && len(open) > 0:
 		return "apply will fail, unless " + workloadNames(open) +
@@ -66,5 +66,5 @@ func failureClauses(result outcome.Result) (clauses []string) {
 }
 
 func workloadNames(names []string) string {
-	return words.Few(lists.Map(names, health.MidSentence), mostRows)
+	return words.Few(lists.Map(names, health.SubjectMidSentence), mostRows)
 }

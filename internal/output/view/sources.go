@@ -74,7 +74,7 @@ func (s Screen) writeOmittedRowsHint(indent, rest, toSeeAll string) {
 // describeSourceCount returns the number of sources with their total size, as far as that is known.
 func describeSourceCount(list []plan.UnprotectedSource) string {
 	text := words.Count(len(list), "source", "sources")
-	switch bytes := status.SizeOf(list); {
+	switch bytes := status.TotalSize(list); {
 	case bytes == 0:
 		return text
 	case slices.ContainsFunc(list, func(s plan.UnprotectedSource) bool { return s.Bytes == 0 }):
@@ -103,7 +103,7 @@ func (s Screen) FirstSources(a *status.Applications) {
 		if rest := len(a.Pending) - len(data) - len(shownImages); rest > 0 {
 			s.paragraph("  ", fmt.Sprintf("and %d more. To see all: requeen status -all", rest))
 		}
-		if bytes := status.SizeOf(images); bytes > 0 {
+		if bytes := status.TotalSize(images); bytes > 0 {
 			s.paragraph("", fmt.Sprintf("The images need up to %s, and are stored only once. "+
 				"A recovery needs no registry for them.",
 				words.Size(bytes)))

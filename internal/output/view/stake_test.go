@@ -24,7 +24,7 @@ func TestOnlyEmptyHostsLoseNothing(t *testing.T) {
 	} {
 		p := &plan.Plan{Steps: []plan.Step{{Kind: plan.Restore, Risk: plan.Destructive}, {Kind: plan.RestoreVolume, Risk: c.risk}}}
 		p.Fingerprint.Hosts = []plan.HostPrint{c.host}
-		if text := Stake(p, c.approvals); strings.Contains(text, "destroys") != c.destroys {
+		if text := DescribeApprovalReason(p, c.approvals); strings.Contains(text, "destroys") != c.destroys {
 			t.Errorf("%s: %s", name, text)
 		}
 	}
@@ -33,16 +33,16 @@ func TestOnlyEmptyHostsLoseNothing(t *testing.T) {
 // No step of a cut-over is destructive, but Docker deletes the anonymous volumes of the services that it stops.
 func TestACutOverThatLosesDataSaysSo(t *testing.T) {
 	p := &plan.Plan{Steps: []plan.Step{{Kind: plan.StopOld, Risk: plan.Interrupts}}}
-	if text := Stake(p, []string{diag.NotMoved}); !strings.Contains(text, "destroys") {
+	if text := DescribeApprovalReason(p, []string{diag.NotMoved}); !strings.Contains(text, "destroys") {
 		t.Error(text)
 	}
 }
 
 func TestARestoreSaysWhatItReplaces(t *testing.T) {
-	if text := Stake(&plan.Plan{}, []string{diag.FilesReplaced}); !strings.Contains(text, "puts files back") {
+	if text := DescribeApprovalReason(&plan.Plan{}, []string{diag.FilesReplaced}); !strings.Contains(text, "puts files back") {
 		t.Error(text)
 	}
-	if text := Stake(&plan.Plan{}, []string{diag.FilesReplaced, "step:2"}); !strings.Contains(text, "destroys") {
+	if text := DescribeApprovalReason(&plan.Plan{}, []string{diag.FilesReplaced, "step:2"}); !strings.Contains(text, "destroys") {
 		t.Error(text)
 	}
 }

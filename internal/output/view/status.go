@@ -16,7 +16,7 @@ import (
 // Status writes the verdict, the applications, the problems and notes, and then the nodes and backups.
 // all adds the details, and lists what is otherwise counted.
 func (s Screen) Status(r *status.Report, all bool) {
-	problems, notes := r.Items(all)
+	problems, notes := r.MergedFindings(all)
 	blocks := []layout.Block{statusVerdict(r, problems), statusApplications(r, all)}
 	blocks = append(blocks, lists.Map(problems, statusProblem)...)
 	if r.Condition.Name != plan.Healthy && r.Condition.Name != plan.Degraded {
@@ -76,7 +76,7 @@ func statusNote(f status.Finding) layout.Block {
 	if f.Code != "" {
 		f.Text += " [" + f.Code + "]"
 	}
-	if f.Remedy != status.SeeDetails { // the footer has that command
+	if f.Remedy != status.SeeDetailsRemedy { // the footer has that command
 		f.Text += "\n" + f.Remedy
 	}
 	return layout.Paragraph{Label: "Note", Text: f.Text}
@@ -84,7 +84,7 @@ func statusNote(f status.Finding) layout.Block {
 
 func statusFooter(r *status.Report, all bool) layout.Block {
 	if !all {
-		return sentence("Checked %s. %s", stamp(r.ObservedAt), status.SeeDetails)
+		return sentence("Checked %s. %s", stamp(r.ObservedAt), status.SeeDetailsRemedy)
 	}
 	text := "not auto-locked"
 	switch {

@@ -65,7 +65,7 @@ func applicationRow(r *status.Report, a verdict.Application, all bool) layout.Ro
 	row.Cells = append(row.Cells, size)
 	row.Details = []layout.Block{layout.Paragraph{Text: a.Reason}}
 	if a.Drills.Result != "" {
-		text := strings.TrimSuffix(a.Drills.Text(verdict.Ago(r.ObservedAt))+": "+a.Drills.Reason, ": ")
+		text := strings.TrimSuffix(a.Drills.Text(verdict.RelativeTimeFormatter(r.ObservedAt))+": "+a.Drills.Reason, ": ")
 		row.Details = append(row.Details, sentence("drill of %s: %s", a.Name, text))
 	}
 	return row
@@ -73,7 +73,7 @@ func applicationRow(r *status.Report, a verdict.Application, all bool) layout.Ro
 
 func lastDrill(r *status.Report, d verdict.Drills) string {
 	result := strings.ReplaceAll(d.Result, "_", " ")
-	if d.Result == state.Proved && d.Checked == "" {
+	if d.Result == state.ProofPassed && d.Checked == "" {
 		result = "only started"
 	}
 	return strings.TrimSpace(result + " " + since(r, d.At))

@@ -23,7 +23,7 @@ func drilledServer(t *testing.T, change func(*state.State)) *status.Report {
 	goodServer(in.Config, in.State)
 	repository := &in.State.Repositories[0]
 	for _, a := range in.State.Swarm.Applications {
-		repository.Proofs = append(repository.Proofs, state.Proof{Application: a.Stack, At: in.Now.Add(-5 * time.Hour), Result: state.Proved})
+		repository.Proofs = append(repository.Proofs, state.Proof{Application: a.Stack, At: in.Now.Add(-5 * time.Hour), Result: state.ProofPassed})
 	}
 	change(in.State)
 	r, err := status.Judge(in)

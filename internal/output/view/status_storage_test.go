@@ -22,7 +22,7 @@ func TestStorageAdviceAppearsWhenItMatters(t *testing.T) {
 		"vanished backups": {code: diag.BackupsVanished, breakIn: true},
 	} {
 		r := &status.Report{Findings: []status.Finding{{Code: c.code}}, Repositories: []status.Repository{
-			{Downloads: status.Downloads{Runs: c.bytes}, Safety: &state.Safety{Result: state.Deletable}},
+			{Downloads: status.Downloads{Runs: c.bytes}, Safety: &state.Safety{Result: state.SafetyDeletable}},
 		}}
 		text := layout.Document{statusStorage(r, c.all)}.Text(layout.TextOptions{Width: 200})
 		if strings.Contains(text, "Downloads") != c.downloads || strings.Contains(text, "break-in") != c.breakIn {

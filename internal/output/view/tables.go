@@ -36,10 +36,10 @@ func (s Screen) Tables(b state.Backup) {
 // RowSpan is a run of consecutive backups in which a database table has the same row count.
 type RowSpan struct {
 	state.Table
-	IsGone      bool
-	IsRenamed   bool   // the table was renamed, or has expired like an old partition, so nothing is lost
-	First, Last string // the IDs of the first and the last backup
-	Backups     int
+	IsGone                  bool
+	IsRenamed               bool   // the table was renamed, or has expired like an old partition, so nothing is lost
+	FirstBackup, LastBackup string // the IDs of the first and the last backup
+	BackupCount             int
 }
 
 // TableHistory holds the row counts of one database table in all backups, oldest first.
@@ -50,13 +50,13 @@ type TableHistory struct {
 	HasAlarm bool // the newest backup of the source is suspect because of this table
 }
 
-// Loss returns the spans before and after the table's largest certain loss of rows, and whether the rows have come
+// LargestRowLoss returns the spans before and after the table's largest certain loss of rows, and whether the rows have come
 // back. If they have, any later loss is returned instead. before is nil if there was no loss.
-func (h *TableHistory) Loss() (before, after *RowSpan, isBack bool) {
+func (h *TableHistory) LargestRowLoss() (before, after *RowSpan, isBack bool) {
 	known := lists.Filter(h.Spans, func(s RowSpan) bool { return !s.Unknown && !s.IsRenamed })
 	for i := 1; i < len(known); i++ {
 		was, now := &known[i-1], &known[i]
-		hasFallen := now.IsExact() && now.Rows < was.LeastRows() || verdict.RowsLeftOf(now.Table, was.Table) < was.Rows
+		hasFallen := now.IsExact() && now.Rows < was.LeastRows() || verdict.ComparableRowCount(now.Table, was.Table) < was.Rows
 		isLargest := before == nil || isBack || was.Rows-now.Rows >= before.Rows-after.Rows
 		if hasFallen && isLargest {
 			before, after = was, now
@@ -76,16 +76,16 @@ func (r RowSpan) cells() []string {
 	} else if r.IsGone {
 		rows = "gone"
 	}
-	if r.Backups == 1 {
-		return []string{rows, "in " + r.Last}
+	if r.BackupCount == 1 {
+		return []string{rows, "in " + r.LastBackup}
 	}
-	return []string{rows, "in " + strconv.Itoa(r.Backups) + " backups, " + r.First + " to " + r.Last}
+	return []string{rows, "in " + strconv.Itoa(r.BackupCount) + " backups, " + r.FirstBackup + " to " + r.LastBackup}
 }
 
 // TableHistory writes a table's latest row counts, and the counts before and after its largest loss of rows.
 func (s Screen) TableHistory(h *TableHistory) {
 	s.printf("%s  %s in %s\n", s.paint(bold, plain(h.Spans[0].Name)), plain(h.Database.Words()), plain(h.Source))
-	before, after, isBack := h.Loss()
+	before, after, isBack := h.LargestRowLoss()
 	var rows [][]string
 	for i, span := range h.Spans {
 		isAtLoss := before != nil && (span == *before || span == *after)
@@ -103,7 +103,7 @@ func (s Screen) TableHistory(h *TableHistory) {
 		return
 	}
 	s.printf("  It lost rows between %s and %s.",
-		words.Time(state.Backup{ID: before.Last}.Taken()), words.Time(state.Backup{ID: after.First}.Taken()))
+		words.Time(state.Backup{ID: before.LastBackup}.Taken()), words.Time(state.Backup{ID: after.FirstBackup}.Taken()))
 	if isBack {
 		s.printf(" It has about as many rows again now.")
 	} else if h.HasAlarm {

@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Outcome writes the result of a move.
-func (s Screen) Outcome(text string) {
+// MoveOutcome writes the result of a move.
+func (s Screen) MoveOutcome(text string) {
 	s.printf("\n")
 	s.writeDocument(layout.Paragraph{Text: plain(text), Tone: layout.Good})
 }
@@ -28,7 +28,7 @@ func (s Screen) taskList(heading string, hazards []document.Hazard, dir string) 
 	if len(hazards) > 0 {
 		s.printf("\n%s\n", s.paint(bold, heading))
 	}
-	for i, group := range words.Alike(hazards, func(h document.Hazard) string { return h.Remedy }) {
+	for i, group := range words.GroupBy(hazards, func(h document.Hazard) string { return h.Remedy }) {
 		task, mark := group[0].Task, fmt.Sprintf("%d.", i+1)
 		if task.Kind == document.TaskOptional {
 			mark = "-"

@@ -9,7 +9,7 @@ import (
 )
 
 func TestTheCommandsOfAVerdictKeepChdir(t *testing.T) {
-	flaw := verdict.Other("loss", "state", "rows are lost", "If data are lost: requeen apply -restore=3d. If it was on purpose: requeen apply -backup")
+	flaw := verdict.NewGeneralFlaw("loss", "state", "rows are lost", "If data are lost: requeen apply -restore=3d. If it was on purpose: requeen apply -backup")
 	for dir, program := range map[string]string{"": "requeen", "prod": "requeen -chdir=prod", "my prod": "requeen -chdir='my prod'"} {
 		var out strings.Builder
 		view.Screen{Out: &out}.Verdict(nil, []verdict.Flaw{flaw}, dir)

@@ -35,9 +35,9 @@ type Checker struct {
 	refusals map[string]*plan.Unmet // caches the planner's refusal of each request; nil means that the request is accepted
 }
 
-// ForNow returns a Checker for commands that the user would type right away. The observation must include the hosts'
+// NewCheckerForNow returns a Checker for commands that the user would type right away. The observation must include the hosts'
 // storage. Only the input's Config, State and Now are used.
-func ForNow(in plan.Input) *Checker {
+func NewCheckerForNow(in plan.Input) *Checker {
 	return &Checker{
 		in: plan.Input{Config: in.Config, State: in.State, Now: in.Now},
 		deployedApplications: sync.OnceValue(func() []string {
@@ -47,16 +47,16 @@ func ForNow(in plan.Input) *Checker {
 	}
 }
 
-// ForLater returns a Checker for commands that the user would type after a run. That Checker replaces only the commands
+// NewCheckerForAfterRun returns a Checker for commands that the user would type after a run. That Checker replaces only the commands
 // that the backups or the configuration rule out, whatever happens to the swarm.
-func ForLater(in plan.Input) *Checker {
-	c := ForNow(in)
+func NewCheckerForAfterRun(in plan.Input) *Checker {
+	c := NewCheckerForNow(in)
 	c.ignoresOutages = true
 	return c
 }
 
-// Text returns the message with each restore command that the planner refuses replaced by the reason for the refusal.
-func (c *Checker) Text(text string) string {
+// ReplaceRefusedCommands returns the message with each restore command that the planner refuses replaced by the reason for the refusal.
+func (c *Checker) ReplaceRefusedCommands(text string) string {
 	for _, command := range slices.Backward(findRestoreCommands(text)) {
 		if command.isConditional {
 			continue
@@ -73,32 +73,32 @@ func (c *Checker) Text(text string) string {
 	return text
 }
 
-// Hazard returns the hazard with the refused restore commands in its text and remedy replaced. If the remedy changes,
+// ReplaceRefusedInHazard returns the hazard with the refused restore commands in its text and remedy replaced. If the remedy changes,
 // the hazard's task keeps only an instruction and loses its commands.
-func (c *Checker) Hazard(h plan.Hazard) plan.Hazard {
-	remedy := c.Text(h.Remedy)
+func (c *Checker) ReplaceRefusedInHazard(h plan.Hazard) plan.Hazard {
+	remedy := c.ReplaceRefusedCommands(h.Remedy)
 	if remedy != h.Remedy && h.Task.Kind != "" {
 		h.Task.Instruction, h.Task.Commands = remedy, ""
 	}
-	h.Text, h.Remedy = c.Text(h.Text), remedy
+	h.Text, h.Remedy = c.ReplaceRefusedCommands(h.Text), remedy
 	return h
 }
 
 // CheckPlan replaces the refused restore commands in all messages of p, in place. p must have been built from in.
 func CheckPlan(in plan.Input, p *plan.Plan) {
-	c := ForNow(in)
+	c := NewCheckerForNow(in)
 	c.ignoresOutages = len(p.Steps) > 0
 	for i, u := range p.Unmet {
-		p.Unmet[i].Reason, p.Unmet[i].Remedy = c.Text(u.Reason), c.Text(u.Remedy)
+		p.Unmet[i].Reason, p.Unmet[i].Remedy = c.ReplaceRefusedCommands(u.Reason), c.ReplaceRefusedCommands(u.Remedy)
 	}
 	for i, t := range p.Troubles {
-		p.Troubles[i].Text, p.Troubles[i].Remedy = c.Text(t.Text), c.Text(t.Remedy)
+		p.Troubles[i].Text, p.Troubles[i].Remedy = c.ReplaceRefusedCommands(t.Text), c.ReplaceRefusedCommands(t.Remedy)
 	}
 	for i, f := range p.Applications {
-		p.Applications[i].Text, p.Applications[i].Remedy = c.Text(f.Text), c.Text(f.Remedy)
+		p.Applications[i].Text, p.Applications[i].Remedy = c.ReplaceRefusedCommands(f.Text), c.ReplaceRefusedCommands(f.Remedy)
 	}
 	for i, h := range p.Hazards {
-		p.Hazards[i] = c.Hazard(h)
+		p.Hazards[i] = c.ReplaceRefusedInHazard(h)
 	}
 }
 
@@ -127,13 +127,13 @@ func (c *Checker) askPlanner(r restoreRequest) *plan.Unmet {
 		if r.restoresSwarm() {
 			data = r
 		}
-		return lists.Pointer(c.refusalsOf(data, c.in.State), isBackupOrDataUnfit)
+		return lists.FindPointer(c.refusalsOf(data, c.in.State), isBackupOrDataUnfit)
 	}
 	refusals := c.refusalsOf(r, c.in.State)
 	if len(refusals) == 0 && hasData && slices.ContainsFunc(r.only, plan.IsObject) {
 		refusals = c.refusalsOf(data, c.in.State)
 	}
-	return lists.Pointer(refusals, func(*plan.Unmet) bool { return true })
+	return lists.FindPointer(refusals, func(*plan.Unmet) bool { return true })
 }
 
 // isBackupOrDataUnfit reports whether the planner refused because the backup or its data is unusable for the request.
@@ -157,7 +157,7 @@ func (c *Checker) dataOnlyRequest(r restoreRequest) (data restoreRequest, hasDat
 		only:    lists.Filter(r.only, isDataPart),
 	}
 	for _, held := range c.backupByID(r.backup).Data {
-		isNamed := state.NamedBy(r.only, "application."+held.Application)
+		isNamed := state.AnyPatternMatches(r.only, "application."+held.Application)
 		isMissing := slices.Contains(r.only, plan.PartMissing) && !c.mayBeDeployed(held.Application)
 		isCurrent := !held.Missing && !held.IsLeftBehind && !held.Unused
 		isNeeded := held.Kind != state.DataImage && isCurrent && !held.Durability.IsDisposable()

@@ -19,12 +19,12 @@ func caseInput(t *testing.T, name string) plan.Input {
 func TestARefusedRecoveryIsPrintedWithItsExclusion(t *testing.T) {
 	in := caseInput(t, "data-restore-lost")
 	in.Config.Backups[0].Data = in.Config.Backups[0].Data[1:]
-	c := ForNow(in)
-	got := c.Text("If all its managers are lost for good: requeen plan -restore=latest")
+	c := NewCheckerForNow(in)
+	got := c.ReplaceRefusedCommands("If all its managers are lost for good: requeen plan -restore=latest")
 	if !strings.HasSuffix(got, ": requeen plan -restore=latest -exclude=volume.pgdata") {
 		t.Errorf("the command that works is missing: %s", got)
 	}
-	if again := c.Text(got); again != got {
+	if again := c.ReplaceRefusedCommands(got); again != got {
 		t.Errorf("the printed command is refused: %s", again)
 	}
 }
@@ -37,7 +37,7 @@ func TestOnlyANewerBackupIsOfferedInPlaceOfARefusedOne(t *testing.T) {
 		if isOffered {
 			slices.Reverse(in.State.Repositories[0].Backups)
 		}
-		got := ForNow(in).Text("To restore it: requeen apply -restore=" + lacking.ID + " -only=volume.pgdata")
+		got := NewCheckerForNow(in).ReplaceRefusedCommands("To restore it: requeen apply -restore=" + lacking.ID + " -only=volume.pgdata")
 		if strings.Contains(got, "-restore="+other.ID) != isOffered || !strings.Contains(got, ": requeen ") {
 			t.Errorf("with a backup that is %s old: %s", age, got)
 		}
@@ -46,7 +46,7 @@ func TestOnlyANewerBackupIsOfferedInPlaceOfARefusedOne(t *testing.T) {
 
 func TestTheRestoreOfAVolumeIsNotWidenedToTheSwarm(t *testing.T) {
 	in := caseInput(t, "data-restore-no-swarm")
-	got := ForNow(in).Text("To restore it: requeen apply -restore=" + in.State.Repositories[0].Backups[0].ID + " -only=volume.pgdata")
+	got := NewCheckerForNow(in).ReplaceRefusedCommands("To restore it: requeen apply -restore=" + in.State.Repositories[0].Backups[0].ID + " -only=volume.pgdata")
 	if strings.Contains(got, "-restore=") {
 		t.Error(got)
 	}
@@ -58,7 +58,7 @@ func TestAnotherRestoreFromTheSameBackupIsOffered(t *testing.T) {
 	refused := restoreRequest{backup: id, only: []string{"database.shop"}}
 	for only, isOffered := range map[string]bool{"service.db_postgres": true, "volume.unknown": false} {
 		remedy := "Deploy it, or restore it too: requeen plan -restore=" + id + " -only=" + only + "."
-		got := ForNow(in).replacementText(refused, "", &plan.Unmet{Reason: "The swarm lacks its service", Remedy: remedy})
+		got := NewCheckerForNow(in).replacementText(refused, "", &plan.Unmet{Reason: "The swarm lacks its service", Remedy: remedy})
 		if strings.HasSuffix(got, remedy) != isOffered {
 			t.Errorf("%s: %s", only, got)
 		}

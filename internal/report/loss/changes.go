@@ -14,10 +14,10 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Changes returns the host-loss scenarios that a plan makes worse or better, as they would be after the plan has run.
+// ChangedByPlan returns the host-loss scenarios that a plan makes worse or better, as they would be after the plan has run.
 // here is the node on which requeen runs, or "". Changes returns early unless the plan changes nodes, a schedule or the
 // sources of a backup.
-func Changes(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
+func ChangedByPlan(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 	changesData := func(c plan.ProtectionChange) bool {
 		return c.Setting == protection.Schedule || c.Setting == "sources"
 	}
@@ -74,14 +74,14 @@ func isRunning(losses []scenario, name string) bool {
 // afterPlan returns a survey of the swarm as it would be once the plan has run. The backups stay as they are now.
 func (s *lossPredictor) afterPlan(p *plan.Plan) *lossPredictor {
 	next, st := *s, *s.in.State
-	st.Swarm = forecast.Observed(s.cluster).Follow(p.Steps).Swarm()
+	st.Swarm = forecast.NewObservedWorld(s.cluster).SimulateSteps(p.Steps).SimulatedSwarm()
 	st.Hosts = slices.Clone(st.Hosts)
 	for i := range st.Hosts {
 		h := &st.Hosts[i]
 		isHostsEntry := func(n *state.SwarmNode) bool {
 			return h.IsNode(n.ID) || s.cluster.Membership.EntryByID(n.ID) == nil && n.Addr == h.Address
 		}
-		if n := lists.Pointer(st.Swarm.Nodes, isHostsEntry); n != nil && (n.ID != h.NodeID() || n.Role != h.SwarmDir.Role) {
+		if n := lists.FindPointer(st.Swarm.Nodes, isHostsEntry); n != nil && (n.ID != h.NodeID() || n.Role != h.SwarmDir.Role) {
 			d := &h.SwarmDir
 			h.Engine.LocalNodeState, h.Engine.NodeID, h.Engine.ControlAvailable = "active", n.ID, n.Votes()
 			d.Presence, d.ClusterID, d.NodeID, d.Role = state.Present, st.Swarm.ID, n.ID, n.Role

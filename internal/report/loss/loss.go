@@ -80,9 +80,9 @@ func newLossPredictor(in plan.Input, here string) *lossPredictor {
 	return s
 }
 
-// Of predicts the consequences of losing each node, each zone and all hosts of the observed swarm. here is the node on
+// Predict predicts the consequences of losing each node, each zone and all hosts of the observed swarm. here is the node on
 // which requeen runs, or "". The error is ErrNoSwarm if the swarm is not working.
-func Of(in plan.Input, here string) (*Table, error) {
+func Predict(in plan.Input, here string) (*Table, error) {
 	s := newLossPredictor(in, here)
 	if !s.cluster.Quorum.IsSwarmUsable() {
 		return nil, ErrNoSwarm
@@ -129,7 +129,7 @@ func (s *lossPredictor) nodeName(n state.SwarmNode) string {
 func (s *lossPredictor) simulateLoss(kind document.LossKind, name string, nodes ...state.SwarmNode) scenario {
 	l := scenario{
 		Loss:  document.Loss{Kind: kind, Name: name, Nodes: lists.Map(nodes, s.nodeName), Swarm: document.SwarmWorks},
-		world: forecast.Observed(s.cluster),
+		world: forecast.NewObservedWorld(s.cluster),
 	}
 	for _, n := range nodes {
 		l.lostNodeIDs = append(l.lostNodeIDs, n.ID)
@@ -143,8 +143,8 @@ func (s *lossPredictor) simulateLoss(kind document.LossKind, name string, nodes 
 	} else if left.Spare() < 0 {
 		l.Swarm = document.SwarmNoQuorum
 	}
-	l.results = l.world.Lose(l.lostNodeIDs, l.Swarm == document.SwarmWorks)
-	l.Applications = forecast.Sorted(lists.Map(l.results, func(r forecast.Result) document.Forecast { return r.Forecast }))
+	l.results = l.world.SimulateNodeFailure(l.lostNodeIDs, l.Swarm == document.SwarmWorks)
+	l.Applications = forecast.SortByOutcome(lists.Map(l.results, func(r forecast.Result) document.Forecast { return r.Forecast }))
 	s.recordDataLoss(&l.Loss, s.recordReplicatedStores(&l.Loss))
 	return l
 }
@@ -164,7 +164,7 @@ func (s *lossPredictor) recordReplicatedStores(l *document.Loss) (replicated []s
 		lost := lists.Filter(store, func(d *state.BackupData) bool { return !staying.Has(d.ID()) })
 		survives := store.SurvivesWith(staying)
 		for _, d := range lost {
-			f := lists.Pointer(l.Applications, func(f *document.Forecast) bool { return f.Name == d.AsMember().Service })
+			f := lists.FindPointer(l.Applications, func(f *document.Forecast) bool { return f.Name == d.AsMember().Service })
 			// a member that starts empty may make the others lose their data
 			if f == nil || f.Outcome == document.WithoutData {
 				continue
@@ -199,11 +199,11 @@ func (s *lossPredictor) recordDataLoss(l *document.Loss, replicated []string) {
 	}
 	for _, p := range sources {
 		switch {
-		case !slices.Contains(l.Nodes, p.Node), p.Shared, p.Kind == state.DataImage, slices.Contains(replicated, p.ID()):
-		case slices.Contains(s.droppedSources, p.ID()), p.Newest == nil && !p.LeftOut:
+		case !slices.Contains(l.Nodes, p.Node), p.IsOnNetworkShare, p.Kind == state.DataImage, slices.Contains(replicated, p.ID()):
+		case slices.Contains(s.droppedSources, p.ID()), p.NewestBackup == nil && !p.IsExcluded:
 			l.Unsaved = append(l.Unsaved, p.ID())
-		case p.Newest != nil:
-			note(p.Newest)
+		case p.NewestBackup != nil:
+			note(p.NewestBackup)
 		}
 	}
 	made := lists.Filter(needs, func(n *cluster.Need) bool { return n.Newest != nil })

@@ -72,7 +72,7 @@ func (w team) backUp(count int) {
 func (w team) install(every time.Duration) {
 	b := &w.Config.Backups[0]
 	b.Schedule = &schema.Schedule{On: "m1", Every: every}
-	w.State.Host("m1").Schedules = []state.HostSchedule{{Cluster: "prod", Backup: b.Name, Timer: "active", Protection: protection.Of(w.Config, b)}}
+	w.State.Host("m1").Schedules = []state.HostSchedule{{Cluster: "prod", Backup: b.Name, Timer: "active", Protection: protection.Summarize(w.Config, b)}}
 }
 
 // shop has a database that is tied to w1, a cache that is not, and a wiki in the zone with two managers.
@@ -140,7 +140,7 @@ func TestRows(t *testing.T) {
 			w := shop(t)
 			c.edit(w)
 			before := string(plantest.Must(json.Marshal(w.State)))
-			table, err := loss.Of(w.Input, c.here)
+			table, err := loss.Predict(w.Input, c.here)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -162,7 +162,7 @@ func TestRows(t *testing.T) {
 
 func TestChanges(t *testing.T) {
 	block := func(w team, name string) *schema.Node {
-		return lists.Pointer(w.Config.Nodes, func(n *schema.Node) bool { return n.Name == name })
+		return lists.FindPointer(w.Config.Nodes, func(n *schema.Node) bool { return n.Name == name })
 	}
 	for name, c := range map[string]struct {
 		edit func(*team)
@@ -183,7 +183,7 @@ func TestChanges(t *testing.T) {
 			w := shop(t)
 			c.edit(&w)
 			p := plantest.PlanOf(t, w.Input)
-			p.IfLost = loss.Changes(w.Input, "", p)
+			p.IfLost = loss.ChangedByPlan(w.Input, "", p)
 			if got := strings.Join(lists.Map(p.IfLost, func(l document.Loss) string { return l.Change + " " + l.Name }), ", "); got != c.want {
 				t.Errorf("got %q, want %q:\n%s", got, c.want, printed(p.IfLost))
 			}
@@ -235,7 +235,7 @@ func TestFiftyNodes(t *testing.T) {
 	w.backUp(48)
 	var table *loss.Table
 	spent := processorTime(t, func() (err error) {
-		table, err = loss.Of(w.Input, "")
+		table, err = loss.Predict(w.Input, "")
 		return err
 	})
 	text, units := printed(table.Losses), spent/referenceTime(t, w.State)

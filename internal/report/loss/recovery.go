@@ -34,7 +34,7 @@ func (s *lossPredictor) planRecovery(l scenario) document.Loss {
 	copies := map[string][]string{}
 	needsRestore := func(r forecast.Result) bool { return r.Outcome == document.WithoutData && r.Backup != "" }
 	for _, r := range lists.Filter(l.results, needsRestore) {
-		copies[r.Backup] = lists.AppendNew(copies[r.Backup], r.Copies...)
+		copies[r.Backup] = lists.AppendNew(copies[r.Backup], r.SourceIDsInBackup...)
 	}
 	for _, in.Restore = range slices.Sorted(maps.Keys(copies)) {
 		if in.Only = copies[in.Restore]; !l.Refused {
@@ -72,11 +72,11 @@ func (l *scenario) planAndRecordOutcome(in plan.Input, isPlanned func(*plan.Plan
 		p = &plan.Plan{Unmet: []plan.Unmet{{Reason: err.Error()}}}
 	}
 	// A service that has started empty gets its data from the next plan, so that is no failure.
-	failure := lists.Pointer(p.Unmet, func(u *plan.Unmet) bool {
+	failure := lists.FindPointer(p.Unmet, func(u *plan.Unmet) bool {
 		return u.Fails && (u.Code != diag.DataLeftBehind || len(p.Steps) == 0)
 	})
 	if !isPlanned(p) {
-		cause := lists.Pointer(p.Unmet, func(u *plan.Unmet) bool {
+		cause := lists.FindPointer(p.Unmet, func(u *plan.Unmet) bool {
 			return u.About.Aspect != cluster.Stored && u.About.Aspect != cluster.Read
 		})
 		l.Refused = true
@@ -139,7 +139,7 @@ func (s *lossPredictor) planInputAfterLoss(l scenario) plan.Input {
 		}
 		st.Hosts = append(st.Hosts, simulatedEmptyHost(block, model))
 	}
-	if st.Swarm = l.world.Swarm(); l.Swarm != document.SwarmWorks {
+	if st.Swarm = l.world.SimulatedSwarm(); l.Swarm != document.SwarmWorks {
 		s.simulateLostQuorum(st)
 	}
 	return in
@@ -167,7 +167,7 @@ func simulatedEmptyHost(block schema.Node, like state.Host) state.Host {
 		RootTotalInodes: d.RootTotalInodes, RootFreeInodes: d.RootTotalInodes,
 	}
 	h.Storage.Paths = lists.Map(cmp.Or(like.Storage, h.Storage).Paths, func(p state.LocalPath) state.LocalPath {
-		if p.Server == "" && p.Kind != state.PathSpecial && applications.IsData(p.Path, "") {
+		if p.Server == "" && p.Kind != state.PathSpecial && applications.IsDataPath(p.Path, "") {
 			p.Kind, p.Bytes = state.PathMissing, 0
 		}
 		return p

@@ -34,7 +34,7 @@ func (j *judge) checkApplicationData() {
 		j.find(Note, diag.DataUnprotected, "", text, j.protectAllRemedy())
 	}
 	if ids := j.cluster.Sources.UncoveredVolumes(); len(ids) > 0 {
-		text, remedy := applications.UncoveredWords(ids)
+		text, remedy := applications.PerTaskVolumesWarning(ids)
 		j.find(Note, diag.DataUnprotected, "", text, remedy)
 	}
 	j.noteAnonymousVolumes()

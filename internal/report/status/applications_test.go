@@ -131,7 +131,7 @@ func TestApplications(t *testing.T) {
 		"it has crashed for long":     {changes{protect, backUp, crashesForLong}, status.Fine, diag.ServiceWontRun, "docker service logs db"},
 		"the same with strict_status": {changes{protect, backUp, crashesForLong, func(in *status.Input) { in.Config.Cluster.StrictStatus = true }}, status.Attention, diag.ServiceWontRun, "docker service scale db=0"},
 		"a run owes it": {changes{protect, backUp, fails("task: non-zero exit (1)"), func(in *status.Input) {
-			in.State.Swarm.Owed = &state.Owed{Debts: []state.Debt{{Name: "db", Action: state.DebtRestored}}}
+			in.State.Swarm.Owed = &state.Owed{Debts: []state.Debt{{Name: "db", Action: state.ActionRestored}}}
 		}}, status.Attention, diag.ServicesDown, "requeen has restored it"},
 	} {
 		r := judged(t, "fresh", func(in *status.Input) {

@@ -97,7 +97,7 @@ func judgeAside(a *Aside, cfg *schema.Config, st *state.State, h state.Host) {
 		keep("the swarm has no leader now, so this may be the last copy of its state", "To see how the swarm can be recovered: requeen plan")
 		return
 	}
-	since := lineage.BegunAt(a.Recovery)
+	since := lineage.EpochStart(a.Recovery)
 	if at := a.ChangedAt.Add(-h.ClockSkew); !a.ChangedAt.IsZero() && at.After(since) {
 		since = at
 	}

@@ -52,7 +52,7 @@ func (j *judge) keepUnexplainedCondition() {
 		isItsProblem := func(f Finding) bool { return f.Node == n.Name && f.Severity == NeedsHand }
 		return n.Role == schema.RoleManager && n.Ails() && slices.ContainsFunc(j.r.Findings, isItsProblem)
 	})
-	condition := lists.Pointer(j.r.Findings, func(f *Finding) bool { return f.IsRedundant && f.Node == "" })
+	condition := lists.FindPointer(j.r.Findings, func(f *Finding) bool { return f.IsRedundant && f.Node == "" })
 	if condition != nil {
 		condition.IsRedundant = explained > 0 && explained >= j.r.Quorum.Managers-j.r.Quorum.Up
 	}

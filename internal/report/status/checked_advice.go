@@ -8,14 +8,14 @@ import (
 // replaceRefusedRestores replaces each restore command in the report's messages that the planner would refuse with the
 // reason for the refusal.
 func (j *judge) replaceRefusedRestores() {
-	c, r := advice.ForNow(plan.Input{Config: j.in.Config, State: j.in.State, Now: j.in.Now}), j.r
+	c, r := advice.NewCheckerForNow(plan.Input{Config: j.in.Config, State: j.in.State, Now: j.in.Now}), j.r
 	for i, f := range r.Findings {
-		r.Findings[i].Text, r.Findings[i].Remedy = c.Text(f.Text), c.Text(f.Remedy)
+		r.Findings[i].Text, r.Findings[i].Remedy = c.ReplaceRefusedCommands(f.Text), c.ReplaceRefusedCommands(f.Remedy)
 	}
 	for i, t := range r.Troubles {
-		r.Troubles[i].Text, r.Troubles[i].Remedy = c.Text(t.Text), c.Text(t.Remedy)
+		r.Troubles[i].Text, r.Troubles[i].Remedy = c.ReplaceRefusedCommands(t.Text), c.ReplaceRefusedCommands(t.Remedy)
 	}
 	for i, a := range r.Protection {
-		r.Protection[i].Remedy = c.Text(a.Remedy)
+		r.Protection[i].Remedy = c.ReplaceRefusedCommands(a.Remedy)
 	}
 }

@@ -15,9 +15,9 @@ import (
 func (j *judge) noteAnonymousVolumes() {
 	var ids []string
 	for _, p := range j.cluster.Sources.Protections(j.needs) {
-		service, _, _ := strings.Cut(p.Owner, ":")
+		service, _, _ := strings.Cut(p.AnonymousVolumeOwner, ":")
 		isOfService := len(p.Containers) == 0 && j.cluster.Workloads.Application(service) != nil
-		if !isOfService || p.LeftOut {
+		if !isOfService || p.IsExcluded {
 			continue
 		}
 		if hasDurableFiles(p) && !j.cluster.Durability.IsDisposable(p.ID()) {
@@ -37,10 +37,10 @@ func hasDurableFiles(p cluster.Protection) bool {
 	if len(p.Databases) > 0 {
 		return true
 	}
-	if p.Newest == nil {
+	if p.NewestBackup == nil {
 		return p.Bytes > 0
 	}
-	held := p.Newest.Source(p.As)
+	held := p.NewestBackup.Source(p.IDInBlock)
 	return !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
 }
 
@@ -52,7 +52,7 @@ func (j *judge) noteUnstableRabbitHostnames() {
 		if id == "" || j.cluster.Durability.IsDisposable(id) {
 			continue
 		}
-		if cluster.IsExcludedFromBackups(j.cluster.Declared, &a, cluster.PlaceNamed(id), nil) {
+		if cluster.IsExcludedFromBackups(j.cluster.Declared, &a, cluster.SourceFromID(id), nil) {
 			continue
 		}
 		text := fmt.Sprintf("%s has no fixed hostname, and RabbitMQ keeps its data in %s under its hostname. "+

@@ -33,32 +33,32 @@ func (j *judge) checkDiskSpace(n Node, h *state.Host) {
 	}
 	// docker system df does not count the containers' logs, which are three levels below the data root.
 	root := words.Argument(cmp.Or(h.Engine.DataRoot, j.in.Config.Node(n.Name).Engine.DataRoot, defaultDataRoot))
-	freeRoot := state.WithAsideAdvice("Free some space on that node: a full disk can damage Docker's state.", h.SetAsides)
+	freeRoot := state.WithCleanupAdvice("Free some space on that node: a full disk can damage Docker's state.", h.SetAsides)
 	forBytes := fmt.Sprintf("%s To list the largest container logs, volumes and image layers, as root on %s: "+
 		"du -ahx -d 3 %s | sort -rh | head -20", freeRoot, n.Name, root)
 	forInodes := fmt.Sprintf("%s To list the directories with the most files, as root on %s: "+
 		"du --inodes -x -d 2 %s | sort -rn | head -20", freeRoot, n.Name, root)
-	isRootLow := isDataRootSpaceKnown(d) && (d.RootFreeBytes < least || cluster.LacksRootBytes(d))
+	isRootLow := isDataRootSpaceKnown(d) && (d.RootFreeBytes < least || cluster.IsDataRootLowOnSpace(d))
 	if isRootLow {
 		addShortage(forBytes, "%s of %s free in Docker's data root (limit %s).", words.RoundSize(d.RootFreeBytes),
 			words.RoundSize(d.RootTotalBytes), words.RoundSize(max(least, cluster.ExtraRoom)))
 	}
-	if cluster.LacksRootInodes(d) {
+	if cluster.IsDataRootLowOnInodes(d) {
 		addShortage(forInodes, "%d of %d inodes free in Docker's data root.", d.RootFreeInodes, d.RootTotalInodes)
 	}
 	if n.Role != schema.RoleManager {
 		return
 	}
 	isOneDisk := isDataRootSpaceKnown(d) && d.RootTotalBytes == d.TotalBytes
-	if isOneDisk && (isRootLow || cluster.LacksRootInodes(d)) { // already reported above
+	if isOneDisk && (isRootLow || cluster.IsDataRootLowOnInodes(d)) { // already reported above
 		return
 	}
-	forCopies := state.WithAsideAdvice("Free some space on that node. A full disk stops a manager.", h.SetAsides)
+	forCopies := state.WithCleanupAdvice("Free some space on that node. A full disk stops a manager.", h.SetAsides)
 	if isKnown := d.TotalBytes != 0 || d.FreeBytes != 0; isKnown && d.FreeBytes < least {
 		addShortage(forCopies, "%s of %s free (limit %s; a backup needs %s there).", words.RoundSize(d.FreeBytes),
 			words.RoundSize(d.TotalBytes), words.RoundSize(least), words.RoundSize(d.Bytes))
 	}
-	if cluster.LacksInodes(d) {
+	if cluster.IsCopyDiskLowOnInodes(d) {
 		addShortage(forCopies, "%d inodes free where a backup is written first.", d.FreeInode)
 	}
 }

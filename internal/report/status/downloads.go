@@ -52,12 +52,12 @@ func (d *Downloads) addBackupBlock(b *schema.Backup, r *schema.Repository, store
 	}
 }
 
-// FirstDownloads estimates the monthly downloads of a configuration that has no backups yet, from the sizes of its
+// EstimateInitialDownloads estimates the monthly downloads of a configuration that has no backups yet, from the sizes of its
 // sources.
-func FirstDownloads(cfg *schema.Config, used *Applications) (d Downloads) {
+func EstimateInitialDownloads(cfg *schema.Config, used *Applications) (d Downloads) {
 	b := &cfg.Backups[0]
 	isData := func(p plan.UnprotectedSource) bool { return !strings.HasPrefix(p.Source, "image.") }
-	data := SizeOf(lists.Filter(used.Pending, isData))
+	data := TotalSize(lists.Filter(used.Pending, isData))
 	readBack := data
 	if b.Incremental {
 		readBack = 0

@@ -59,7 +59,7 @@ func (r *Report) DrillSummary() string {
 	names, oldest := map[string][]string{}, r.ObservedAt
 	for _, a := range lists.Filter(r.Protection, func(a verdict.Application) bool { return a.Drills.Result != "" }) {
 		result := a.Drills.Result
-		if result == state.Proved && a.Drills.Checked == "" {
+		if result == state.ProofPassed && a.Drills.Checked == "" {
 			result = onlyStarted
 		}
 		if names[result] = append(names[result], a.Name); a.Drills.At.Before(oldest) {
@@ -69,8 +69,8 @@ func (r *Report) DrillSummary() string {
 	if len(names) == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("Drills: %d of %d proved", len(names[state.Proved]), lists.Count(r.Protection, func(a verdict.Application) bool { return a.State != verdict.LeftOut }))
-	for _, result := range []string{onlyStarted, state.NotJudged} {
+	text := fmt.Sprintf("Drills: %d of %d proved", len(names[state.ProofPassed]), lists.Count(r.Protection, func(a verdict.Application) bool { return a.State != verdict.LeftOut }))
+	for _, result := range []string{onlyStarted, state.ProofInconclusive} {
 		if n := len(names[result]); n > 0 {
 			text += fmt.Sprintf(", %d %s", n, strings.ReplaceAll(result, "_", " "))
 		}

@@ -18,17 +18,17 @@ const maxUngroupedServices = 5
 // checkUnconstrainedServices adds findings for services that no placement constraint keeps on the node with their data,
 // so that the swarm may start them empty elsewhere.
 func (j *judge) checkUnconstrainedServices() {
-	all := forecast.Observed(j.cluster).UntiedServices()
-	homesOf := func(u forecast.Untied) string {
+	all := forecast.NewObservedWorld(j.cluster).UntiedServices()
+	homesOf := func(u forecast.UntiedService) string {
 		return words.Some(lists.Map(u.Homes, func(n *forecast.Node) string { return n.Name }))
 	}
-	for _, group := range words.Alike(all, func(u forecast.Untied) string {
+	for _, group := range words.GroupBy(all, func(u forecast.UntiedService) string {
 		if len(all) > maxUngroupedServices {
 			return homesOf(u)
 		}
 		return u.Service
 	}) {
-		u, names := group[0], lists.Map(group, func(u forecast.Untied) string { return u.Service })
+		u, names := group[0], lists.Map(group, func(u forecast.UntiedService) string { return u.Service })
 		text := fmt.Sprintf("%s could start without its data: no constraint ties it to %s, which holds %s.",
 			u.Service, homesOf(u), words.Some(u.Data))
 		if len(group) > 1 {
@@ -58,7 +58,7 @@ func (j *judge) checkUnconstrainedServices() {
 func (j *judge) addConstraintRemedy(services []string, home *state.SwarmNode) string {
 	lines := "Only a constraint in the stack file survives a deployment:\n" +
 		"$ deploy: {placement: {constraints: [" + j.in.State.Tie(home) + "]}}\n"
-	command := health.TieCommand(j.in.State, j.cluster.Workloads.Application(services[0]), home)
+	command := health.PinToNodeCommand(j.in.State, j.cluster.Workloads.Application(services[0]), home)
 	if len(services) == 1 {
 		return lines + "To tie it now, on a manager: " + command
 	}

@@ -21,12 +21,12 @@ func (j *judge) noteImagesNeedingRegistry() {
 	for _, p := range j.cluster.Sources.Protections(j.needs) {
 		tag, _ := state.SplitImage(p.Subject)
 		switch {
-		case p.Kind != state.DataImage || !p.LeftOut || !j.isUsedByBackedUpWorkload(p.Source):
+		case p.Kind != state.DataImage || !p.IsExcluded || !j.isUsedByBackedUpWorkload(p.Source):
 		case p.OnlyInRegistry:
 			text := fmt.Sprintf("Docker on %s can't export the complete image %s, "+
 				"so a recovery needs the registry. The registry has the image now.", p.Node, tag)
 			remedy := fmt.Sprintf("To include it in the next backup, run this on %s "+
-				"(for a private image, add --user NAME before the image): %s", p.Node, p.FetchCommand())
+				"(for a private image, add --user NAME before the image): %s", p.Node, p.FetchLayersCommand())
 			j.note(unsavedImages.about(tag), "", "", text, remedy)
 		default:
 			configured = lists.AppendNew(configured, tag)
@@ -45,8 +45,8 @@ func (j *judge) isUsedByBackedUpWorkload(s applications.Source) bool {
 	takesContainer := func(n *cluster.Need) bool {
 		a := n.Block.Applications
 		return a != nil && slices.ContainsFunc(s.Containers, func(name string) bool {
-			return applications.TakesContainer(a, name, s.Node)
+			return applications.IncludesContainer(a, name, s.Node)
 		})
 	}
-	return !s.Labelled && (len(s.Services) > 0 || slices.ContainsFunc(j.needs, takesContainer))
+	return !s.IsExcludedByLabel && (len(s.Services) > 0 || slices.ContainsFunc(j.needs, takesContainer))
 }

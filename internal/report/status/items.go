@@ -14,10 +14,10 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Items returns the report's findings for display, split into problems and notes, with related findings merged into
+// MergedFindings returns the report's findings for display, split into problems and notes, with related findings merged into
 // one, and consequences listed under their cause. If all is set, findings are merged only if they differ in nothing but
 // their node.
-func (r *Report) Items(all bool) (problems, notes []Finding) {
+func (r *Report) MergedFindings(all bool) (problems, notes []Finding) {
 	run := r.activeRun()
 	shown := lists.Filter(r.Findings, func(f Finding) bool {
 		isMinor := f.Code == diag.SingleManager || f.Code == diag.IdentityOnNode && r.Verdict == Attention
@@ -28,7 +28,7 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 	if !all {
 		shown, consequences = splitConsequences(shown)
 	}
-	for _, group := range words.Alike(shown, func(f Finding) string {
+	for _, group := range words.GroupBy(shown, func(f Finding) string {
 		switch {
 		case !all && f.isCausedByActiveRun(run):
 			return "run"
@@ -37,7 +37,7 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 		case !all && f.Severity == Note && f.topic != nil:
 			return string(f.topic.kind)
 		}
-		return fmt.Sprint(f.Severity, "\n", f.Code, "\n", words.AnyNode(f.Text, f.Node), "\n", words.AnyNode(f.Remedy, f.Node))
+		return fmt.Sprint(f.Severity, "\n", f.Code, "\n", words.MaskNodeInMessage(f.Text, f.Node), "\n", words.MaskNodeInMessage(f.Remedy, f.Node))
 	}) {
 		f := group[0] // the most severe finding
 		switch {
@@ -51,7 +51,7 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 		case !all && f.Severity == Note && f.topic != nil:
 			f = collapseNotes(group)
 		default:
-			f.Text = words.AlsoTrue(f.Text, words.Others(group, func(f Finding) string { return f.Node }))
+			f.Text = words.AppendAlsoTrueFor(f.Text, words.OtherNodeNames(group, func(f Finding) string { return f.Node }))
 		}
 		var results []Finding
 		for _, cause := range group {
@@ -69,7 +69,7 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 // activeRun returns the lock of the run in progress, or nil if there is none. A run on this machine holds no cluster
 // lock at its start and end, so the lock is then made up from its journal.
 func (r *Report) activeRun() *state.Lock {
-	if here := lists.Pointer(r.Unfinished, func(u *Run) bool { return u.Running }); here != nil && r.Lock == nil {
+	if here := lists.FindPointer(r.Unfinished, func(u *Run) bool { return u.Running }); here != nil && r.Lock == nil {
 		return &state.Lock{Owner: "on this machine", Run: here.Digest, CreatedAt: here.BeganAt}
 	}
 	return r.Lock
@@ -81,7 +81,7 @@ func (f Finding) isCausedByActiveRun(run *state.Lock) bool {
 		return false
 	}
 	const review = time.Hour // a restore gets its ID when it is planned, before its run begins
-	isRestoring := f.data != nil && !f.data.Superseded && run.CreatedAt.Sub(lineage.BegunAt(f.data.Restore)) < review
+	isRestoring := f.data != nil && !f.data.Superseded && run.CreatedAt.Sub(lineage.EpochStart(f.data.Restore)) < review
 	isRunning := f.Severity == Note && (f.Code == diag.RunInProgress || f.Code == diag.UnfinishedRun)
 	return isRestoring || isRunning || f.lock != nil && f.lock.Run == run.Run
 }

@@ -17,7 +17,7 @@ func TestARunOnThisMachineIsOneItemWithoutTheClusterLock(t *testing.T) {
 		in.Unfinished = []status.Run{{Digest: "sha256:1", BeganAt: in.Now, Running: true}}
 		in.State.Repositories[0].Lock = &state.Lock{Run: "sha256:1", CreatedAt: in.Now}
 	})
-	problems, notes := r.Items(false)
+	problems, notes := r.MergedFindings(false)
 	runs := lists.Filter(append(problems, notes...), func(f status.Finding) bool { return strings.Contains(f.Text+f.Remedy, " run ") })
 	if len(runs) != 1 || !strings.Contains(runs[0].Text, "in progress") {
 		t.Errorf("%+v", runs)
@@ -32,7 +32,7 @@ func TestOnlyOldDataChangesAreMerged(t *testing.T) {
 		}
 	})
 	for all, want := range map[bool]int{false: 3, true: 4} {
-		if _, notes := r.Items(all); lists.Count(notes, func(f status.Finding) bool { return f.Code == diag.DataChanged }) != want {
+		if _, notes := r.MergedFindings(all); lists.Count(notes, func(f status.Finding) bool { return f.Code == diag.DataChanged }) != want {
 			t.Errorf("want %d: %+v", want, notes)
 		}
 	}
@@ -52,7 +52,7 @@ func TestSourcesThatShrinkTogetherGoBackTogether(t *testing.T) {
 			name := strings.TrimPrefix(source, "volume.")
 			b.Data = append(b.Data, state.BackupData{Kind: state.DataVolume, Name: name, Node: "w1", Found: true, Object: name})
 			b.Stored = append(b.Stored, state.StoredObject{Name: name})
-			b.Changes = append(b.Changes, state.DataChange{Kind: state.SourceShrunk, Source: source, Application: "etcd", Text: state.ShrunkWords(16<<20, 32<<10), Before: b.ID, At: in.Now})
+			b.Changes = append(b.Changes, state.DataChange{Kind: state.SourceShrunk, Source: source, Application: "etcd", Text: state.DescribeShrinkage(16<<20, 32<<10), Before: b.ID, At: in.Now})
 		}
 	})
 	notes := lists.Filter(r.Findings, func(f status.Finding) bool { return f.Code == diag.DataChanged })
@@ -70,7 +70,7 @@ func TestTheNoteOnARemovedApplicationEnds(t *testing.T) {
 		}
 	})
 	for all, want := range map[bool]int{false: 1, true: 2} {
-		_, notes := r.Items(all)
+		_, notes := r.MergedFindings(all)
 		if lists.Count(notes, func(f status.Finding) bool { return strings.Contains(f.Text, " is gone") }) != want {
 			t.Errorf("want %d: %+v", want, notes)
 		}

@@ -239,7 +239,7 @@ func (j *judge) runs() {
 	for _, h := range j.in.State.Hosts {
 		for _, run := range h.Runs {
 			active := j.r.activeRun()
-			switch isOfActive := active != nil && active.CreatedAt.Sub(lineage.BegunAt(run.ID)) < time.Second; {
+			switch isOfActive := active != nil && active.CreatedAt.Sub(lineage.EpochStart(run.ID)) < time.Second; {
 			case run.UnitActive || j.r.Lock != nil || isOfActive:
 				j.find(Note, diag.RunInProgress, h.Name, fmt.Sprintf("Run %s is active on %s (%s).", run.ID, h.Name, run.Phase), "")
 			default:

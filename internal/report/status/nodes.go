@@ -41,7 +41,7 @@ func (j *judge) nodes() {
 
 func (j *judge) member(id string) *state.SwarmNode {
 	if s := j.in.State.Swarm; s != nil && id != "" {
-		return lists.Pointer(s.Nodes, func(n *state.SwarmNode) bool { return n.ID == id })
+		return lists.FindPointer(s.Nodes, func(n *state.SwarmNode) bool { return n.ID == id })
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func stateOf(n Node) string { return n.Name + " is " + string(n.State) + ": " + 
 func (j *judge) nodeState(n Node, h *state.Host) {
 	where, start := stateOf(n), "On "+n.Name+": systemctl start "+h.Service.Typed()
 	if words := lastWords(n, h); words != "" {
-		where, start = where+words, cluster.Diagnose(h).Remedy(h.Service)
+		where, start = where+words, cluster.DiagnoseEngine(h).Remedy(h.Service)
 	}
 	down := n.Ails()
 	switch {
@@ -90,7 +90,7 @@ func (j *judge) nodeState(n Node, h *state.Host) {
 	case n.State == plan.NodeStopped && slices.ContainsFunc(h.Runs, func(r state.HostRun) bool { return r.UnitActive }):
 		j.find(NeedsHand, "", n.Name, where,
 			"Don't start Docker there now: that would corrupt the backup. The run that stopped Docker will start it again.")
-	case n.State == plan.NodeStopped && j.cluster.Membership.Node(n.Name).Diagnosis().NeedsHand() && j.in.State.Swarm == nil:
+	case n.State == plan.NodeStopped && j.cluster.Membership.Node(n.Name).Diagnosis().NeedsManualRepair() && j.in.State.Swarm == nil:
 		j.down(n, "", where, j.cluster.Membership.Node(n.Name).Diagnosis().Remedy(h.Service))
 	case n.State == plan.NodeStopped:
 		j.down(n, "", where, j.back(n.Name, j.led(start)))
@@ -142,7 +142,7 @@ func (j *judge) unjudged(n Node, h *state.Host, down bool) {
 
 // lastWords is a sentence with those of an engine that ended by itself, "" where they are said.
 func lastWords(n Node, h *state.Host) string {
-	d := cluster.Diagnose(h)
+	d := cluster.DiagnoseEngine(h)
 	if !d.Crashed || n.Because.Of == cluster.LastWords {
 		return ""
 	}

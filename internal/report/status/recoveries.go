@@ -16,7 +16,7 @@ import (
 
 // holder is the recovery whose hold file keeps a host's engine down.
 func holder(h *state.Host) *state.HostRecovery {
-	return lists.Pointer(h.Recoveries, func(r *state.HostRecovery) bool { return r.Held })
+	return lists.FindPointer(h.Recoveries, func(r *state.HostRecovery) bool { return r.Held })
 }
 
 // stopped says what a recovery that holds a host keeps from it. An engine that was in no swarm runs on.

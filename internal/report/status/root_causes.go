@@ -73,7 +73,7 @@ func splitConsequences(all []Finding) (independent []Finding, consequences map[r
 // withConsequences returns f with a line for each consequence. Their remedies are left out, since that of f ends them.
 func (f Finding) withConsequences(consequences []Finding) Finding {
 	var lines []string
-	for _, group := range words.Alike(consequences, func(c Finding) string {
+	for _, group := range words.GroupBy(consequences, func(c Finding) string {
 		if c.service != nil && c.service.Running == 0 {
 			return "down " + c.Code
 		}

@@ -18,14 +18,14 @@ import (
 // key is a hash of the URL, because a result is valid for only one URL.
 func SafetyKey(url string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(url))) }
 
-// SafetyOfKind returns the deletion protection that follows from a repository's URL scheme alone. The result is nil for
+// SafetyFromURLScheme returns the deletion protection that follows from a repository's URL scheme alone. The result is nil for
 // S3, which has to be probed.
-func SafetyOfKind(url string) *state.Safety {
+func SafetyFromURLScheme(url string) *state.Safety {
 	switch scheme, _, _ := strings.Cut(url, ":"); scheme {
 	case "s3":
 		return nil
 	case "file", "sftp":
-		return &state.Safety{Result: state.Deletable, Reason: "requeen can't see snapshots"}
+		return &state.Safety{Result: state.SafetyDeletable, Reason: "requeen can't see snapshots"}
 	}
 	return unknownSafety("requeen probes only S3")
 }
@@ -37,20 +37,20 @@ func unknownSafety(reason string) *state.Safety {
 // IsLessSafe reports whether a protects backups from deletion less well than b.
 func IsLessSafe(a, b state.Safety) bool {
 	rank := func(s state.Safety) int {
-		return map[string]int{state.Deletable: -1, state.Safe: cmp.Or(s.Days, math.MaxInt32)}[s.Result]
+		return map[string]int{state.SafetyDeletable: -1, state.SafetySafe: cmp.Or(s.Days, math.MaxInt32)}[s.Result]
 	}
 	return rank(a) < rank(b)
 }
 
-// SafetyText describes how well backups are protected from deletion, such as "safe for 30 days".
-func SafetyText(s state.Safety) string {
+// DescribeSafety describes how well backups are protected from deletion, such as "safe for 30 days".
+func DescribeSafety(s state.Safety) string {
 	text := "not known"
 	switch {
-	case s.Result == state.Deletable:
+	case s.Result == state.SafetyDeletable:
 		text = "can be deleted from the server"
-	case s.Result == state.Safe && s.Days > 0:
+	case s.Result == state.SafetySafe && s.Days > 0:
 		text = "safe for " + words.Count(s.Days, "day", "days")
-	case s.Result == state.Safe:
+	case s.Result == state.SafetySafe:
 		text = "safe, but old versions never expire"
 	}
 	if s.Reason != "" {
@@ -67,14 +67,14 @@ const SafetyRemedy = "See: requeen explain protect-bucket"
 func SafetyLine(repository string, s state.Safety, proviso string) string {
 	var line string
 	switch s.Result {
-	case state.Deletable:
-		line = fmt.Sprintf("After a break-in, the backups in repository %q %s%s", repository, SafetyText(s), proviso)
-	case state.Safe: // the probe does not try to change the bucket's settings
+	case state.SafetyDeletable:
+		line = fmt.Sprintf("After a break-in, the backups in repository %q %s%s", repository, DescribeSafety(s), proviso)
+	case state.SafetySafe: // the probe does not try to change the bucket's settings
 		line = fmt.Sprintf("After a break-in, the backups in repository %q are %s%s. "+
-			"A key that may change the bucket's settings can remove this protection", repository, SafetyText(s), proviso)
+			"A key that may change the bucket's settings can remove this protection", repository, DescribeSafety(s), proviso)
 	default:
 		line = fmt.Sprintf("Whether the backups in repository %q would survive a break-in is %s%s",
-			repository, SafetyText(s), proviso)
+			repository, DescribeSafety(s), proviso)
 	}
 	if s.Days == 0 {
 		line += ". " + SafetyRemedy
@@ -97,7 +97,7 @@ func (j *judge) weakestDeletionSafety(name string) (worst *state.Safety) {
 			}
 		}
 	}
-	return cmp.Or(SafetyOfKind(declared.URL), worst, unknownSafety("no schedule uses this repository"))
+	return cmp.Or(SafetyFromURLScheme(declared.URL), worst, unknownSafety("no schedule uses this repository"))
 }
 
 // lastProbedSafety returns the deletion protection that a schedule last measured and stored on its host. The result is

@@ -31,9 +31,9 @@ func (j *judge) checkServiceHealth() {
 	if !j.cluster.Quorum.IsSwarmUsable() {
 		return
 	}
-	findings := health.Judge(j.in.State, forecast.Expected(j.cluster))
+	findings := health.Judge(j.in.State, forecast.HealthExpectations(j.cluster))
 	j.awaitedHosts = map[string]string{}
-	for _, f := range health.Worst(lists.Filter(findings, document.IsTrouble)) {
+	for _, f := range health.SortBySeverity(lists.Filter(findings, document.IsTrouble)) {
 		j.awaitedHosts[f.Name] = f.AwaitedHost
 		t, severity := document.TroubleOf(f), Note
 		if f.IsProblem(j.in.Config.Cluster.StrictStatus) {
@@ -42,7 +42,7 @@ func (j *judge) checkServiceHealth() {
 		if j.r.Troubles = append(j.r.Troubles, t); j.isReportedElsewhere(f) {
 			continue
 		}
-		remedies := lists.Filter([]string{t.Remedy, t.IfDisposable, health.GivingUp(f.State, t.GiveUp)},
+		remedies := lists.Filter([]string{t.Remedy, t.IfDisposable, health.GiveUpAdvice(f.State, t.GiveUp)},
 			func(way string) bool { return way != "" })
 		finding := Finding{
 			Severity: severity, Code: t.Code, service: &f,
@@ -69,7 +69,7 @@ func (j *judge) checkServiceHealth() {
 func (j *judge) isReportedElsewhere(f health.Finding) bool {
 	if f.State == health.WithoutData {
 		hasOtherCopy := slices.ContainsFunc(j.cluster.Homes.All().OfService(f.Name), func(h cluster.Home) bool {
-			return len(h.Away)+len(h.Left) > 0
+			return len(h.MisplacedHosts)+len(h.ConflictingCopies) > 0
 		})
 		return f.DirectoryFault == state.DirectoryReplaced && !hasOtherCopy && verdict.AreSourcesSuspect(j.flaws, f.Data)
 	}

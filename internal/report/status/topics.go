@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/base/words"
 )
 
-// SeeDetails is the remedy of a finding that summarises several notes.
-const SeeDetails = "For details: requeen status -all"
+// SeeDetailsRemedy is the remedy of a finding that summarises several notes.
+const SeeDetailsRemedy = "For details: requeen status -all"
 
 // noteKind identifies notes that can be collapsed into one. Its value is the format string of their summary, which
 // takes their number.
@@ -52,5 +52,5 @@ func collapseNotes(group []Finding) Finding {
 	if len(names) > 0 {
 		text += ": " + words.Few(names, 2)
 	}
-	return Finding{Severity: Note, Code: group[0].Code, Text: text + ".", Remedy: SeeDetails}
+	return Finding{Severity: Note, Code: group[0].Code, Text: text + ".", Remedy: SeeDetailsRemedy}
 }

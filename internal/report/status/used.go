@@ -35,9 +35,9 @@ type UnusedSource struct {
 	BackupID string `json:"backup_id"` // the backup that contains it
 }
 
-// Used returns the sources that the applications use, for a configuration that has no backups yet. The result is nil if
+// UnprotectedSources returns the sources that the applications use, for a configuration that has no backups yet. The result is nil if
 // the swarm does not answer, or if nothing is known about its applications.
-func Used(cfg *schema.Config, st *state.State, now time.Time) *Applications {
+func UnprotectedSources(cfg *schema.Config, st *state.State, now time.Time) *Applications {
 	c := cluster.Join(cfg, st)
 	return findUnprotectedSources(c, c.DueBackups.Needs(now, nil), nil)
 }
@@ -53,16 +53,16 @@ func findUnprotectedSources(c *cluster.Cluster, needs []*cluster.Need, unknown [
 	if !hasStorage && len(c.Observed.Swarm.Applications) == 0 {
 		return nil
 	}
-	a := &Applications{NotChecked: c.Sources.Inventory().Unchecked}
+	a := &Applications{NotChecked: c.Sources.Inventory().UnobservedNodes}
 	for _, p := range c.Sources.Protections(needs) {
 		source := plan.UnprotectedSource{
 			Source: p.ID(), Node: p.Node, Bytes: p.Bytes, Services: p.Services, Containers: p.Containers,
 		}
 		switch {
-		case p.IsUnprotected() && p.Unreadable == "":
+		case p.IsUnprotected() && p.UnreadableReason == "":
 			a.Unprotected = append(a.Unprotected, source)
 		case p.Block == "" || slices.Contains(unknown, p.Block):
-		case !p.IsHeld, p.Newest != nil && isImageRebuilt(p):
+		case !p.IsInBackup, p.NewestBackup != nil && isImageRebuilt(p):
 			a.Pending = append(a.Pending, source)
 		}
 	}
@@ -71,7 +71,7 @@ func findUnprotectedSources(c *cluster.Cluster, needs []*cluster.Need, unknown [
 
 // isImageRebuilt reports whether an image's tag now points to a different image than in the newest backup.
 func isImageRebuilt(p cluster.Protection) bool {
-	held := p.Newest.Source(p.As).Image
+	held := p.NewestBackup.Source(p.IDInBlock).Image
 	return held != nil && p.ImageID != "" && held.ID != p.ImageID
 }
 
@@ -95,7 +95,7 @@ func findUnusedSources(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource
 // isInUse reports whether an application on any node still uses a source that a backup had discovered.
 func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
 	return slices.ContainsFunc(inventory.Sources, func(s applications.Source) bool {
-		hasSameOwner := s.Owner != "" && s.Owner == state.SourceSubject(d.Name)
+		hasSameOwner := s.AnonymousVolumeOwner != "" && s.AnonymousVolumeOwner == state.SourceVolumeOrPath(d.Name)
 		return s.Kind == d.Kind && (s.Subject == d.Subject() || s.Subject == d.RestoredSubject() || hasSameOwner)
 	})
 }
@@ -108,8 +108,8 @@ func isDeclaredVolumeGone(membership *cluster.Membership, n *cluster.Need, held 
 	})
 }
 
-// SizeOf returns the total size of the sources in bytes. A source of unknown size counts as 0.
-func SizeOf(list []plan.UnprotectedSource) (bytes int64) {
+// TotalSize returns the total size of the sources in bytes. A source of unknown size counts as 0.
+func TotalSize(list []plan.UnprotectedSource) (bytes int64) {
 	for _, s := range list {
 		bytes += s.Bytes
 	}

@@ -9,21 +9,21 @@ import (
 	"strings"
 )
 
-// Choice selects files and directories of a backed-up volume or directory by path, together with their parent
+// Selection selects files and directories of a backed-up volume or directory by path, together with their parent
 // directories. It also counts the entries that it selects.
-type Choice struct {
+type Selection struct {
 	Files, Bytes int64      // the number and total size of the selected entries, excluding directories
 	Sizes        []PathSize // one element for each requested path, in the same order
 	CountOnly    bool       // the caller only wants the counts, and writes no archive
 
 	paths, missingPaths []string
-	hardLinkErr         *UnlinkedError
+	hardLinkErr         *HardLinkTargetError
 }
 
-// NewChoice returns a Choice of paths, which must be clean and relative to the root of the backed-up volume or
+// NewSelection returns a Choice of paths, which must be clean and relative to the root of the backed-up volume or
 // directory.
-func NewChoice(paths []string) *Choice {
-	return &Choice{paths: paths, missingPaths: slices.Clone(paths), Sizes: make([]PathSize, len(paths))}
+func NewSelection(paths []string) *Selection {
+	return &Selection{paths: paths, missingPaths: slices.Clone(paths), Sizes: make([]PathSize, len(paths))}
 }
 
 // PathSize holds the file type of a requested path, and the number and total size of the entries at or below it.
@@ -32,32 +32,34 @@ type PathSize struct {
 	Entries, Bytes int64
 }
 
-// Paths returns the paths that were passed to NewChoice.
-func (c *Choice) Paths() []string { return c.paths }
+// Paths returns the paths that were passed to NewSelection.
+func (c *Selection) Paths() []string { return c.paths }
 
-// MissingError lists the requested paths that the backup does not contain.
-type MissingError struct{ Paths []string }
+// MissingPathsError lists the requested paths that the backup does not contain.
+type MissingPathsError struct{ Paths []string }
 
-func (e *MissingError) Error() string { return fmt.Sprintf("the backup does not contain %q", e.Paths) }
+func (e *MissingPathsError) Error() string {
+	return fmt.Sprintf("the backup does not contain %q", e.Paths)
+}
 
-// UnlinkedError reports a selected hard link whose target was not selected. A tar archive stores the content only under
+// HardLinkTargetError reports a selected hard link whose target was not selected. A tar archive stores the content only under
 // the target's name.
-type UnlinkedError struct{ Path, Target string }
+type HardLinkTargetError struct{ Path, Target string }
 
-func (e *UnlinkedError) Error() string {
+func (e *HardLinkTargetError) Error() string {
 	return fmt.Sprintf("%q is a hard link to %q, which is not selected", e.Path, e.Target)
 }
 
 func isWithin(name, dir string) bool { return name == dir || strings.HasPrefix(name, dir+"/") }
 
 // isSelected reports whether name is one of the requested paths, or is below one.
-func (c *Choice) isSelected(name string) bool {
+func (c *Selection) isSelected(name string) bool {
 	return slices.ContainsFunc(c.paths, func(p string) bool { return isWithin(name, p) })
 }
 
 // Accept reports whether an entry belongs in the output: it is at or below a requested path, or is a parent directory
 // of one. It also updates the counts, so it must be called once for each entry.
-func (c *Choice) Accept(e Entry) bool {
+func (c *Selection) Accept(e Entry) bool {
 	if !c.isSelected(e.Name) {
 		return e.Kind == EntryDirectory && slices.ContainsFunc(c.paths, func(p string) bool { return isWithin(p, e.Name) })
 	}
@@ -72,7 +74,7 @@ func (c *Choice) Accept(e Entry) bool {
 		}
 	}
 	if target := path.Clean(e.Target); e.Kind == EntrySame && !c.isSelected(target) {
-		c.hardLinkErr = &UnlinkedError{Path: e.Name, Target: target}
+		c.hardLinkErr = &HardLinkTargetError{Path: e.Name, Target: target}
 		return false
 	}
 	if e.Kind != EntryDirectory {
@@ -82,11 +84,11 @@ func (c *Choice) Accept(e Entry) bool {
 	return true
 }
 
-// Err returns a *MissingError or an *UnlinkedError if the selection is incomplete, and nil otherwise. It must be called
+// Err returns a *MissingPathsError or an *HardLinkTargetError if the selection is incomplete, and nil otherwise. It must be called
 // after the last entry was passed to Accept.
-func (c *Choice) Err() error {
+func (c *Selection) Err() error {
 	if len(c.missingPaths) > 0 {
-		return &MissingError{Paths: c.missingPaths}
+		return &MissingPathsError{Paths: c.missingPaths}
 	}
 	if c.hardLinkErr != nil {
 		return c.hardLinkErr
@@ -97,7 +99,7 @@ func (c *Choice) Err() error {
 // Copy reads a tar archive, and writes the selected entries as a new one. Entries are copied byte for byte, which
 // preserves sparse files and extended attributes. The end-of-archive marker is written only if the input was complete
 // and contained every requested path.
-func (c *Choice) Copy(to io.Writer, from io.Reader) error {
+func (c *Selection) Copy(to io.Writer, from io.Reader) error {
 	var header bytes.Buffer
 	tee := &gate{}
 	for in := NewEntries(io.TeeReader(from, tee)); ; in.left, in.pad = 0, 0 {

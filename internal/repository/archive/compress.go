@@ -31,7 +31,7 @@ func Compressors() int { return min(runtime.GOMAXPROCS(0), compressorsMax) }
 // nothing more was written: what stands in the queue is not worth a slow line's time.
 func Compress(dst io.Writer, src io.Reader, n int) error {
 	if n > 1 {
-		defer process.LimitGarbage()()
+		defer process.LowerGCPercent()()
 	}
 	out := &gate{w: dst}
 	// WithZeroFrames: an empty stream must open with zstd -d as well. Services are

@@ -44,16 +44,16 @@ func (l *Listing) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// End waits for the parser, and returns the number of entries and bytes. It must be called after the whole archive has
+// Finish waits for the parser, and returns the number of entries and bytes. It must be called after the whole archive has
 // passed through, and returns an error if the archive is invalid or truncated.
-func (l *Listing) End() (entries, bytes int64, err error) {
+func (l *Listing) Finish() (entries, bytes int64, err error) {
 	l.once.Do(func() { _ = l.pipe.Close() })
 	<-l.done
 	return l.entries, l.bytes, l.err
 }
 
-// GiveUp stops the parser of an archive that will not be read to its end.
-func (l *Listing) GiveUp() {
+// Abort stops the parser of an archive that will not be read to its end.
+func (l *Listing) Abort() {
 	l.once.Do(func() { _ = l.pipe.CloseWithError(io.ErrUnexpectedEOF) })
 	<-l.done
 }

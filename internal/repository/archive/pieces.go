@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// PieceSize is the size in bytes of the tar entries into which a database dump is split. A tar header must state the
+// DumpEntrySize is the size in bytes of the tar entries into which a database dump is split. A tar header must state the
 // entry's size, but a dump's size is known only at its end.
-const PieceSize = 4 << 20
+const DumpEntrySize = 4 << 20
 
-// WritePieces writes a stream of unknown length as a tar archive of numbered files, whose modification time is at. tar
+// WriteDumpAsTar writes a stream of unknown length as a tar archive of numbered files, whose modification time is at. tar
 // -xO restores the original stream.
-func WritePieces(to io.Writer, dump io.Reader, at time.Time) error {
-	out, piece := tar.NewWriter(to), make([]byte, PieceSize)
+func WriteDumpAsTar(to io.Writer, dump io.Reader, at time.Time) error {
+	out, piece := tar.NewWriter(to), make([]byte, DumpEntrySize)
 	if err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "./", Mode: 0o700, ModTime: at}); err != nil {
 		return err
 	}

@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// Days is the number of days for which this package's lifecycle rule keeps the old version of a deleted or overwritten
+// OldVersionRetentionDays is the number of days for which this package's lifecycle rule keeps the old version of a deleted or overwritten
 // object.
-const Days = 30
+const OldVersionRetentionDays = 30
 
 type statement struct {
 	Effect           string
@@ -56,9 +56,9 @@ func Policy(bucket, prefix, principal string, readers ...string) string {
 	return string(text) + "\n"
 }
 
-// Expiry returns the JSON of an S3 lifecycle rule that eventually deletes old object versions, their delete markers and
+// LifecycleRuleJSON returns the JSON of an S3 lifecycle rule that eventually deletes old object versions, their delete markers and
 // unfinished uploads below prefix.
-func Expiry(prefix string) string {
+func LifecycleRuleJSON(prefix string) string {
 	quoted, _ := json.Marshal(prefix) // strings always encode
 	return fmt.Sprintf(`{
   "Rules": [{
@@ -70,5 +70,5 @@ func Expiry(prefix string) string {
     "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 7}
   }]
 }
-`, quoted, Days)
+`, quoted, OldVersionRetentionDays)
 }

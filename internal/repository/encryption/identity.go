@@ -41,7 +41,7 @@ func LoadIdentities(path string) (*Identities, error) {
 			Remedy: "set identity in the repository block to the path of the identity file",
 		}
 	}
-	if key := currentEphemeralKey.Load(); key != nil && path == RunIdentity {
+	if key := currentEphemeralKey.Load(); key != nil && path == EphemeralIdentityPath {
 		return &Identities{file: path, keys: []age.Identity{key.classic, key.hybrid}}, nil
 	}
 	data, err := readIdentityFile(path)
@@ -52,7 +52,7 @@ func LoadIdentities(path string) (*Identities, error) {
 			Remedy: "set identity in the repository block to the path of the identity file, readable by you",
 		}
 	}
-	text := bytes.TrimSpace(savedtext.Plain(data))
+	text := bytes.TrimSpace(savedtext.ToUTF8(data))
 	isEncrypted := bytes.HasPrefix(text, []byte("age-encryption.org/")) ||
 		bytes.HasPrefix(text, []byte("-----BEGIN AGE ENCRYPTED FILE-----"))
 	if isEncrypted {
@@ -190,9 +190,9 @@ func authorizedKeyLine(key ssh.PublicKey) string {
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
 }
 
-// Identity returns the public key of the age identity in the file at path. If the file does not exist, it creates one
+// EnsureIdentityFile returns the public key of the age identity in the file at path. If the file does not exist, it creates one
 // with a new identity, readable only by its owner.
-func Identity(path string) (recipient string, err error) {
+func EnsureIdentityFile(path string) (recipient string, err error) {
 	made, recipient, err := NewIdentity()
 	if err != nil {
 		return "", err

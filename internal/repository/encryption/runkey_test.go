@@ -19,15 +19,15 @@ func TestTheRunKeyOpensOnlyWhatItsRunEncrypted(t *testing.T) {
 	}
 	var earlier []byte
 	for _, recipient := range []string{classic, classic, hybrid.Recipient().String()} {
-		forget, errKey := UseRunKey()
+		forget, errKey := UseEphemeralKey()
 		sealed, errSeal := EncryptSmall([]string{recipient}, []byte("data"))
 		if err := errors.Join(errKey, errSeal); err != nil {
 			t.Fatal(err)
 		}
-		if !opens(RunIdentity, sealed) || opens(RunIdentity, earlier) {
+		if !opens(EphemeralIdentityPath, sealed) || opens(EphemeralIdentityPath, earlier) {
 			t.Error("the key does not open just its own run's data")
 		}
-		if forget(); opens(RunIdentity, sealed) || opens(file, sealed) != (recipient == classic) {
+		if forget(); opens(EphemeralIdentityPath, sealed) || opens(file, sealed) != (recipient == classic) {
 			t.Error("after the run, not just the identity opens its data")
 		}
 		earlier = sealed

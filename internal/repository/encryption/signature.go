@@ -113,7 +113,7 @@ func readSignKey(path string) (string, error) {
 		return "", errOpenToOthers
 	}
 	data, err := io.ReadAll(io.LimitReader(f, signKeyLimit))
-	return string(bytes.TrimSpace(savedtext.Plain(data))), err
+	return string(bytes.TrimSpace(savedtext.ToUTF8(data))), err
 }
 
 func noSignKey(what string, cause error) error {

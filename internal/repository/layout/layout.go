@@ -25,7 +25,7 @@ import (
 const (
 	ManifestName    = "manifest.json"
 	LockDir         = "lock"
-	SharedDir       = "images"
+	SharedImagesDir = "images"
 	PlainSuffix     = ".zst"
 	encryptedSuffix = ".zst.age"
 	// FormatVersion is the format version of manifests that refer to neither shared objects nor restic snapshots.
@@ -56,8 +56,8 @@ func checkName(kind, name string) error {
 	return nil
 }
 
-// CheckCluster returns an error if name can't be used as a cluster's label in a repository.
-func CheckCluster(name string) error {
+// CheckClusterLabel returns an error if name can't be used as a cluster's label in a repository.
+func CheckClusterLabel(name string) error {
 	if err := checkName("cluster label", name); err != nil {
 		return err
 	}
@@ -132,10 +132,10 @@ func IsBackupID(name string) bool {
 	return err == nil
 }
 
-// CheckTop returns an error if the directory that contains names is a cluster's or a backup's directory instead of a
+// CheckIsRepositoryRoot returns an error if the directory that contains names is a cluster's or a backup's directory instead of a
 // repository's root. Backups in such a nested repository would never be found. shown is the directory's URL, from which
 // the error derives the right one.
-func CheckTop(shown string, names []string) error {
+func CheckIsRepositoryRoot(shown string, names []string) error {
 	u, err := url.Parse(shown)
 	if err != nil {
 		return nil
@@ -181,7 +181,7 @@ func (m Marker) Bytes() []byte {
 // ProbeName is the name of the temporary object that is written, and removed at once, to test what a storage supports.
 const ProbeName = ".requeen-probe"
 
-// TouchCommand returns the shell command that creates dir and marks it as a repository.
-func TouchCommand(dir string) string {
+// CreateMarkerCommand returns the shell command that creates dir and marks it as a repository.
+func CreateMarkerCommand(dir string) string {
 	return "mkdir -p " + words.Argument(dir) + " && touch " + words.Argument(filepath.Join(dir, MarkerName))
 }

@@ -103,7 +103,7 @@ func (h *Held) holds(ctx context.Context) error {
 // own tells whether the lock object is the one that this run created.
 func (h *Held) own(ctx context.Context) (bool, error) {
 	top, want := h.newest()
-	data, err := store.ReadAll(ctx, h.locker.store, h.locker.lockKey(top, lockSuffix), store.RecordLimit)
+	data, err := store.ReadAll(ctx, h.locker.store, h.locker.lockKey(top, lockSuffix), store.MaxRecordSize)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -256,7 +256,7 @@ func (h *Held) release(ctx context.Context) error {
 	case <-h.done:
 	case <-ctx.Done(): // a heartbeat hangs; so may what follows, but not for ever
 	}
-	store.Forget(h.locker.store, h.locker.lockPrefix())
+	store.InvalidateCache(h.locker.store, h.locker.lockPrefix())
 	own, err := h.own(ctx)
 	if err != nil || !own {
 		return err

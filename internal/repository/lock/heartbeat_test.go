@@ -23,14 +23,14 @@ func TestLockIsLostWithoutHeartbeat(t *testing.T) {
 	gone := &hanging{Store: a.store, until: make(chan struct{}), gone: syscall.EIO}
 	close(gone.until)
 	a.store = gone
-	f.At = f.At.Add(40 * time.Second)
+	f.Now = f.Now.Add(40 * time.Second)
 	if h.judge(h.beat(ctx)); isLost(h) {
 		t.Error("lost after 40 s")
 	}
 	if err := h.Check(ctx); err == nil || errors.Is(err, repoerr.ErrLocked) {
 		t.Errorf("a guard that could not look: %v", err)
 	}
-	f.At = f.At.Add(10 * time.Second)
+	f.Now = f.Now.Add(10 * time.Second)
 	if h.judge(h.beat(ctx)); !isLost(h) || !errors.Is(h.Err(), repoerr.ErrLocked) {
 		t.Error("still held after 50 s")
 	}
@@ -47,7 +47,7 @@ func TestALockOutlivesItsLine(t *testing.T) {
 		r, _, f := twoRuns(t)
 		r.store = remote{r.store}
 		h := acquire(t, r, Options{Run: "one", Alone: c.alone})
-		f.At = f.At.Add(c.away)
+		f.Now = f.Now.Add(c.away)
 		if h.judge(errors.New("the line is away")); isLost(h) != c.lost {
 			t.Errorf("alone: %v, away for %s: lost is %v", c.alone, c.away, !c.lost)
 		}
@@ -61,9 +61,9 @@ func TestALockOutlivesItsLine(t *testing.T) {
 func TestTheClustersLockLetsARecoveryWait(t *testing.T) {
 	for _, hasClusterLock := range []bool{false, true} {
 		r, _, f := twoRuns(t)
-		r.store = new(store.Outage).Around(r.store)
+		r.store = new(store.Outage).Wrap(r.store)
 		h := acquire(t, r, Options{Alone: true, HasClusterLock: func() bool { return hasClusterLock }})
-		f.At = f.At.Add(store.MaxOutage)
+		f.Now = f.Now.Add(store.MaxOutage)
 		if h.judge(errors.New("the share hangs")); isLost(h) == hasClusterLock {
 			t.Errorf("with the cluster's lock %v: lost is %v", hasClusterLock, isLost(h))
 		}
@@ -194,12 +194,12 @@ func TestALateAnswerMakesNobodyDead(t *testing.T) {
 			return
 		}
 		for range 6 {
-			f.At = f.At.Add(10 * time.Second)
+			f.Now = f.Now.Add(10 * time.Second)
 			if err := h.beat(ctx); err != nil {
 				t.Fatal(err)
 			}
 		}
-		f.At = f.At.Add(time.Second)
+		f.Now = f.Now.Add(time.Second)
 	}}
 	other, err := b.Acquire(ctx, Options{Owner: "colleague@laptop 2", FindDead: true})
 	if other != nil {

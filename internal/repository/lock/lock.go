@@ -158,7 +158,7 @@ func (l *Locker) tryAcquire(ctx context.Context, o Options, seen *watch) (*Held,
 		return nil, nil, err
 	}
 	if view.highest == 0 {
-		if err := store.CheckRoot(ctx, l.store, l.url); err != nil {
+		if err := store.CheckNotInsideRepository(ctx, l.store, l.url); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -279,7 +279,7 @@ func (h *Held) selfTest(ctx context.Context) error {
 			return err
 		}
 		return l.refuse(repoerr.ErrNoConditionalWrites, "it let the same lock object be created twice",
-			"Two runs would both believe that they hold the lock", store.LockRemedy, nil)
+			"Two runs would both believe that they hold the lock", store.NoConditionalWritesRemedy, nil)
 	}
 	if !errors.Is(err, fs.ErrExist) {
 		return err

@@ -32,10 +32,10 @@ func TestLockAndRelease(t *testing.T) {
 	}
 	h := acquire(t, a, Options{Owner: "ops@laptop 77", Run: "sha256:one"})
 	l, err := b.ReadLock(ctx)
-	if err != nil || l.Number != 1 || l.Owner != "ops@laptop 77" || l.Run != "sha256:one" || !l.CreatedAt.Equal(f.At) {
+	if err != nil || l.Number != 1 || l.Owner != "ops@laptop 77" || l.Run != "sha256:one" || !l.CreatedAt.Equal(f.Now) {
 		t.Errorf("%+v, %v", l, err)
 	}
-	f.At = f.At.Add(90 * time.Second)
+	f.Now = f.Now.Add(90 * time.Second)
 	_, err = b.Acquire(ctx, Options{Run: "sha256:two"})
 	var locked *LockedError
 	if !errors.As(err, &locked) || !errors.Is(err, repoerr.ErrLocked) || locked.Lock.Number != 1 || locked.Age != 90*time.Second {
@@ -94,9 +94,9 @@ func TestLockStaleHolderIsSuperseded(t *testing.T) {
 	if _, err := b.Acquire(ctx, Options{Run: "two", Wait: 50 * time.Second}); !errors.Is(err, repoerr.ErrLocked) {
 		t.Fatalf("after 50 s: %v", err)
 	}
-	start := f.At
+	start := f.Now
 	h := acquire(t, b, Options{Run: "two", Wait: 2 * time.Minute})
-	if took := f.At.Sub(start); took < time.Minute || took > 70*time.Second || h.Number() != 2 {
+	if took := f.Now.Sub(start); took < time.Minute || took > 70*time.Second || h.Number() != 2 {
 		t.Errorf("number %d was taken over after %s", h.Number(), took)
 	}
 	if isLost(old) {
@@ -127,7 +127,7 @@ func TestLockLiveHolderIsWaitedFor(t *testing.T) {
 	a, b, f := twoRuns(t)
 	h := acquire(t, a, Options{Run: "one"})
 	naps := 0
-	f.Asleep = func() {
+	f.OnSleep = func() {
 		if naps++; naps%20 == 0 { // each 20 s: the watcher polls each second
 			if err := h.beat(ctx); err != nil {
 				t.Error(err)
@@ -137,8 +137,8 @@ func TestLockLiveHolderIsWaitedFor(t *testing.T) {
 	if _, err := b.Acquire(ctx, Options{Run: "two", Wait: 10 * time.Minute}); !errors.Is(err, repoerr.ErrLocked) {
 		t.Fatal(err)
 	}
-	f.Asleep = func() {
-		f.Asleep = nil
+	f.OnSleep = func() {
+		f.OnSleep = nil
 		if err := h.Release(ctx); err != nil {
 			t.Error(err)
 		}
@@ -152,20 +152,20 @@ func TestLockLiveHolderIsWaitedFor(t *testing.T) {
 func TestLockFindDead(t *testing.T) {
 	a, b, f := twoRuns(t)
 	h := acquire(t, a, Options{Run: "one"})
-	start := f.At
-	f.Asleep = func() {
-		if f.At.Sub(start) == 10*time.Second {
+	start := f.Now
+	f.OnSleep = func() {
+		if f.Now.Sub(start) == 10*time.Second {
 			if err := h.beat(ctx); err != nil {
 				t.Error(err)
 			}
 		}
 	}
-	if _, err := b.Acquire(ctx, Options{Run: "two", FindDead: true}); !errors.Is(err, repoerr.ErrLocked) || f.At.Sub(start) > 12*time.Second {
-		t.Errorf("one that lives is named after %s: %v", f.At.Sub(start), err)
+	if _, err := b.Acquire(ctx, Options{Run: "two", FindDead: true}); !errors.Is(err, repoerr.ErrLocked) || f.Now.Sub(start) > 12*time.Second {
+		t.Errorf("one that lives is named after %s: %v", f.Now.Sub(start), err)
 	}
-	start, f.Asleep = f.At, nil
-	if next := acquire(t, b, Options{Run: "two", FindDead: true}); next.Number() != 2 || f.At.Sub(start) < time.Minute {
-		t.Errorf("number %d after %s", next.Number(), f.At.Sub(start))
+	start, f.OnSleep = f.Now, nil
+	if next := acquire(t, b, Options{Run: "two", FindDead: true}); next.Number() != 2 || f.Now.Sub(start) < time.Minute {
+		t.Errorf("number %d after %s", next.Number(), f.Now.Sub(start))
 	}
 }
 
@@ -185,21 +185,21 @@ func TestLockSeenBefore(t *testing.T) {
 		return seen
 	}
 	first := look(Sight{})
-	f.At = f.At.Add(50 * time.Second)
+	f.Now = f.Now.Add(50 * time.Second)
 	if err := h.beat(ctx); err != nil {
 		t.Fatal(err)
 	}
 	second := look(first)
-	f.At = f.At.Add(50 * time.Second)
+	f.Now = f.Now.Add(50 * time.Second)
 	if again := look(second); second == first || again != second {
 		t.Errorf("it is seen as %+v, after a heartbeat %+v, and later %+v", first, second, again)
 	}
 	if _, err := b.Acquire(ctx, Options{Run: "two", FindDead: true, Seen: first}); !errors.Is(err, repoerr.ErrLocked) {
 		t.Errorf("one that showed life since it was first seen: %v", err)
 	}
-	start := f.At
-	if next := acquire(t, b, Options{Run: "two", FindDead: true, Seen: second}); next.Number() != 2 || f.At.Sub(start) > 12*time.Second {
-		t.Errorf("number %d after %s more", next.Number(), f.At.Sub(start))
+	start := f.Now
+	if next := acquire(t, b, Options{Run: "two", FindDead: true, Seen: second}); next.Number() != 2 || f.Now.Sub(start) > 12*time.Second {
+		t.Errorf("number %d after %s more", next.Number(), f.Now.Sub(start))
 	}
 }
 
@@ -350,32 +350,32 @@ func TestLockWithoutRewrites(t *testing.T) {
 	h.stop() // its own heartbeats go by the machine's clock, and would come between these
 	<-h.done
 	for range 6 * 60 {
-		f.At = f.At.Add(10 * time.Second)
+		f.Now = f.Now.Add(10 * time.Second)
 		if err := h.beat(ctx); err != nil {
-			t.Fatalf("after %s: %v", f.At, err)
+			t.Fatalf("after %s: %v", f.Now, err)
 		}
 	}
 	if err := h.Check(ctx); err != nil || h.Number() != 1 {
 		t.Errorf("number %d: %v", h.Number(), err)
 	}
-	if l, err := b.ReadLock(ctx); err != nil || l.Number != 1 || l.Owner != "ops@laptop 77" || f.At.Sub(l.CreatedAt) != time.Hour {
+	if l, err := b.ReadLock(ctx); err != nil || l.Number != 1 || l.Owner != "ops@laptop 77" || f.Now.Sub(l.CreatedAt) != time.Hour {
 		t.Errorf("%+v, %v", l, err)
 	}
 	if objects := strings.Fields(storetest.Keys(t, a.store, "prod/lock/")); len(objects) > 3*60+2 {
 		t.Errorf("%d objects are kept for a run of an hour", len(objects))
 	}
-	start := f.At
-	f.Asleep = func() {
-		if f.At.Sub(start)%(10*time.Second) == 0 {
+	start := f.Now
+	f.OnSleep = func() {
+		if f.Now.Sub(start)%(10*time.Second) == 0 {
 			if err := h.beat(ctx); err != nil {
 				t.Error(err)
 			}
 		}
 	}
-	if _, err := b.Acquire(ctx, Options{Run: "two", FindDead: true}); !errors.Is(err, repoerr.ErrLocked) || f.At.Sub(start) > 30*time.Second {
-		t.Errorf("one that lives is named after %s: %v", f.At.Sub(start), err)
+	if _, err := b.Acquire(ctx, Options{Run: "two", FindDead: true}); !errors.Is(err, repoerr.ErrLocked) || f.Now.Sub(start) > 30*time.Second {
+		t.Errorf("one that lives is named after %s: %v", f.Now.Sub(start), err)
 	}
-	f.Asleep = nil
+	f.OnSleep = nil
 	if err := h.Release(ctx); err != nil {
 		t.Fatal(err)
 	}
@@ -386,7 +386,7 @@ func TestLockWithoutRewrites(t *testing.T) {
 	if next.Number() <= 1 {
 		t.Error(next.Number())
 	}
-	f.At = f.At.Add(25 * time.Hour) // what the policy has let go of goes with a later lock
+	f.Now = f.Now.Add(25 * time.Hour) // what the policy has let go of goes with a later lock
 	if err := next.Release(ctx); err != nil {
 		t.Fatal(err)
 	}
@@ -403,7 +403,7 @@ func TestLockWithoutRewritesIsSuperseded(t *testing.T) {
 	h := acquire(t, a, Options{Run: "one"})
 	var seen watch
 	for range 60 {
-		f.At = f.At.Add(10 * time.Second)
+		f.Now = f.Now.Add(10 * time.Second)
 		if err := h.beat(ctx); err != nil {
 			t.Fatal(err)
 		}
@@ -415,7 +415,7 @@ func TestLockWithoutRewritesIsSuperseded(t *testing.T) {
 		if err != nil || record.Number != view.holder() || record.Owner == "" {
 			t.Fatalf("%+v, %v", record, err)
 		}
-		if still := seen.still(view.holder(), content, f.At, f.At); still > 30*time.Second {
+		if still := seen.still(view.holder(), content, f.Now, f.Now); still > 30*time.Second {
 			t.Fatalf("it looks dead for %s", still)
 		}
 	}
@@ -423,7 +423,7 @@ func TestLockWithoutRewritesIsSuperseded(t *testing.T) {
 	if err := b.store.CreateOnce(ctx, b.lockKey(top+1, lockSuffix), []byte("{}")); err != nil {
 		t.Fatal(err)
 	}
-	f.At = f.At.Add(20 * time.Second)
+	f.Now = f.Now.Add(20 * time.Second)
 	if err := h.beatInRow(ctx, true); !errors.Is(err, repoerr.ErrLocked) {
 		t.Errorf("it goes on beside the new holder: %v", err)
 	}
@@ -437,7 +437,7 @@ func TestForceUnlockWithoutRewrites(t *testing.T) {
 	a, b, f := retainedRuns(t)
 	h := acquire(t, a, Options{Run: "one"})
 	for range 9 {
-		f.At = f.At.Add(10 * time.Second)
+		f.Now = f.Now.Add(10 * time.Second)
 		if err := h.beat(ctx); err != nil {
 			t.Fatal(err)
 		}
@@ -457,14 +457,14 @@ func directory(t *testing.T) store.Store { return file.Open(storetest.At(t, "fil
 
 // twoRuns returns two views of one lock, on one clock.
 func twoRuns(t *testing.T) (a, b *Locker, f *storetest.FakeTime) {
-	s, f := directory(t), &storetest.FakeTime{At: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)}
+	s, f := directory(t), &storetest.FakeTime{Now: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)}
 	return New(s, "file:///srv", "prod", f.Clock()), New(s, "file:///srv", "prod", f.Clock()), f
 }
 
 // retainedRuns is twoRuns in a storage that keeps what it has.
 func retainedRuns(t *testing.T) (a, b *Locker, f *storetest.FakeTime) {
 	a, b, f = twoRuns(t)
-	k := &storetest.Retaining{Store: a.store, Clock: f.Clock(), Until: map[string]time.Time{}}
+	k := &storetest.RetentionStore{Store: a.store, Clock: f.Clock(), RetainedUntil: map[string]time.Time{}}
 	a.store, b.store = k, k
 	return a, b, f
 }

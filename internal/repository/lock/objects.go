@@ -61,7 +61,7 @@ func (v lockView) holder() uint64 {
 }
 
 func (l *Locker) lookLocks(ctx context.Context) (lockView, error) {
-	store.Forget(l.store, l.lockPrefix())
+	store.InvalidateCache(l.store, l.lockPrefix())
 	return l.recentLocks(ctx)
 }
 
@@ -92,7 +92,7 @@ func (l *Locker) recentLocks(ctx context.Context) (lockView, error) {
 
 // readLock reads a lock object. One that can't be decoded holds all the same.
 func (l *Locker) readLock(ctx context.Context, n uint64) (record lockRecord, data []byte, err error) {
-	if data, err = store.ReadAll(ctx, l.store, l.lockKey(n, lockSuffix), store.RecordLimit); err != nil && !errors.Is(err, repoerr.ErrTooLong) {
+	if data, err = store.ReadAll(ctx, l.store, l.lockKey(n, lockSuffix), store.MaxRecordSize); err != nil && !errors.Is(err, repoerr.ErrTooLong) {
 		return lockRecord{}, nil, err
 	}
 	if json.Unmarshal(data, &record) != nil || record.Number != n {
@@ -107,7 +107,7 @@ func (l *Locker) readRecord(ctx context.Context, n uint64) (lockRecord, string, 
 	if err != nil {
 		return lockRecord{}, "", err
 	}
-	beat, err := store.ReadAll(ctx, l.store, l.lockKey(n, heartbeatSuffix), store.RecordLimit)
+	beat, err := store.ReadAll(ctx, l.store, l.lockKey(n, heartbeatSuffix), store.MaxRecordSize)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, repoerr.ErrTooLong) {
 		return lockRecord{}, "", err
 	}
@@ -188,7 +188,7 @@ func (l *Locker) NoConditionalWrites(ctx context.Context) (bool, error) {
 	if locks.highest > 0 {
 		return false, nil
 	}
-	if data, err := store.ReadAll(ctx, l.store, layout.MarkerName, store.RecordLimit); err == nil {
+	if data, err := store.ReadAll(ctx, l.store, layout.MarkerName, store.MaxRecordSize); err == nil {
 		var m layout.Marker
 		if json.Unmarshal(data, &m) == nil && m.NoConditionalWrites {
 			return true, nil
@@ -203,11 +203,11 @@ func (l *Locker) tryCondition(ctx context.Context) (lacking bool) {
 	err := l.store.CreateOnce(ctx, store.ProbeKey(l.cluster), []byte(nonce()))
 	switch {
 	case err == nil:
-		defer store.DropProbe(ctx, l.store, l.cluster)
+		defer store.RemoveProbeObject(ctx, l.store, l.cluster)
 		return l.store.CreateOnce(ctx, store.ProbeKey(l.cluster), []byte(nonce())) == nil
 	case errors.Is(err, fs.ErrExist):
 		if left, err := l.store.List(ctx, store.ProbeKey(l.cluster)); err == nil && len(left) == 1 && l.clock.Now().Sub(left[0].Modified) > probeLeft {
-			store.DropProbe(ctx, l.store, l.cluster)
+			store.RemoveProbeObject(ctx, l.store, l.cluster)
 		}
 	}
 	return errors.Is(err, repoerr.ErrNoConditionalWrites)
@@ -215,7 +215,7 @@ func (l *Locker) tryCondition(ctx context.Context) (lacking bool) {
 
 // noteUnconditional leaves word for later looks that the storage can't hold the lock.
 func (l *Locker) noteUnconditional(ctx context.Context) {
-	if _, err := store.ReadAll(ctx, l.store, layout.MarkerName, store.RecordLimit); errors.Is(err, fs.ErrNotExist) {
+	if _, err := store.ReadAll(ctx, l.store, layout.MarkerName, store.MaxRecordSize); errors.Is(err, fs.ErrNotExist) {
 		_ = store.WriteAll(ctx, l.store, layout.MarkerName, layout.Marker{CreatedAt: l.clock.Now().UTC().Truncate(time.Second), NoConditionalWrites: true}.Bytes())
 	}
 }

@@ -6,14 +6,14 @@ import (
 	"strings"
 )
 
-// Location returns a canonical form of a repository URL, without the parameters that don't affect where backups are
+// CanonicalLocation returns a canonical form of a repository URL, without the parameters that don't affect where backups are
 // stored. It returns "" if the URL can't be parsed.
-func Location(raw string) string {
+func CanonicalLocation(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil {
 		return ""
 	}
-	at := url.URL{Scheme: u.Scheme, User: Login(u), Host: strings.ToLower(u.Host), Path: path.Clean("/" + u.Path)}
+	at := url.URL{Scheme: u.Scheme, User: DisplayableUser(u), Host: strings.ToLower(u.Host), Path: path.Clean("/" + u.Path)}
 	if u.Scheme == "file" {
 		at.Host = ""
 	}

@@ -13,7 +13,7 @@ func TestLocation(t *testing.T) {
 		{"s3://bucket?endpoint=https://a.example", "s3://bucket?endpoint=https://b.example", false},
 		{"sftp://a@nas/~/b", "sftp://b@nas/~/b", false},
 	} {
-		if a, b := Location(c.a), Location(c.b); (a == b) != c.isSame {
+		if a, b := CanonicalLocation(c.a), CanonicalLocation(c.b); (a == b) != c.isSame {
 			t.Errorf("%s is %s, and %s is %s", c.a, a, c.b, b)
 		}
 	}

@@ -18,9 +18,9 @@ var (
 	sftpUser = regexp.MustCompile(`^\w[\w.+-]*$`)
 )
 
-// Login returns the user information of a URL if it is safe to display, which is only true of a valid sftp:// URL.
+// DisplayableUser returns the user information of a URL if it is safe to display, which is only true of a valid sftp:// URL.
 // Otherwise it returns nil.
-func Login(u *url.URL) *url.Userinfo {
+func DisplayableUser(u *url.URL) *url.Userinfo {
 	if u.Scheme != "sftp" || len(sftpProblems(u)) > 0 {
 		return nil
 	}

@@ -33,7 +33,7 @@ func TestSFTP(t *testing.T) {
 		if (got == "") != (want == "") || !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
 			t.Errorf("%s: %s", raw, got)
 		}
-		if u != nil && want != "" && Login(u) != nil {
+		if u != nil && want != "" && DisplayableUser(u) != nil {
 			t.Errorf("%s: its login may be shown", raw)
 		}
 	}

@@ -29,13 +29,13 @@ const (
 // putPack stores a pack and returns its size. size is negative if it is unknown. If the storage verifies checksums,
 // only a sample of the packs is read back; otherwise every pack is.
 func (s *server) putPack(ctx context.Context, id string, body io.Reader, size int64) (int64, error) {
-	checker, isChecker := store.As[store.Checker](s.Store)
+	checker, isChecker := store.As[store.ChecksumVerifier](s.Store)
 	isSuitableSize := size >= minChecksummedPackBytes && size <= maxChecksummedPackBytes
-	if !isSuitableSize || !isChecker || !checker.ChecksUploads(ctx, s.Prefix+checksumProbeName) {
+	if !isSuitableSize || !isChecker || !checker.VerifiesChecksums(ctx, s.Prefix+checksumProbeName) {
 		return s.writeAndVerifyFile(ctx, dataDir, id, body)
 	}
 	if size >= targetPackSize {
-		defer process.LimitGarbage()()
+		defer process.LowerGCPercent()()
 	}
 	content, release, err := s.receivePack(ctx, body, size)
 	if err != nil {
@@ -43,7 +43,7 @@ func (s *server) putPack(ctx context.Context, id string, body io.Reader, size in
 	}
 	defer release()
 	sum := sha256.Sum256(content)
-	if hex.EncodeToString(sum[:]) != id || store.PutChecked(ctx, s.Store, s.fileKey(dataDir, id), content, sum) != nil {
+	if hex.EncodeToString(sum[:]) != id || store.PutWithChecksum(ctx, s.Store, s.fileKey(dataDir, id), content, sum) != nil {
 		// The ordinary upload rejects content that does not match its ID, and waits for an unreachable storage.
 		return s.writeAndVerifyFile(ctx, dataDir, id, bytes.NewReader(content))
 	}

@@ -48,7 +48,7 @@ func (b *checksumBucket) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		delete(b.objects, name)
 	default:
 		if code := b.store(name, q); code != "" {
-			storetest.S3Refusal(http.StatusBadRequest, code)(w, q)
+			storetest.S3ErrorHandler(http.StatusBadRequest, code)(w, q)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func openBucket(t *testing.T, how behaviour) (*checksumBucket, Repository) {
 	if err := os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	storetest.S3Credentials(t)
+	storetest.SetFakeS3Credentials(t)
 	t.Setenv("AWS_CA_BUNDLE", authority)
 	return b, Repository{Store: s3.Open(storetest.At(t, "s3://bucket?endpoint="+server.URL+how.query)), Prefix: "prod.restic/a/"}
 }

@@ -18,21 +18,21 @@ type Folder struct {
 	Name string
 	// These are the ID of the snapshot that supplies the folder's content, and the top-level directory to take from it.
 	// The directory "" is its root.
-	Snapshot, From string
-	// Holds is the name of the directory or file that the folder must contain. Without that entry the folder is left
+	Snapshot, SnapshotDir string
+	// RequiredEntry is the name of the directory or file that the folder must contain. Without that entry the folder is left
 	// out.
-	Holds string
-	// Pieces are names of files in the snapshot's directory. If there are any, the folder contains only its required
+	RequiredEntry string
+	// PartsToConcatenate are names of files in the snapshot's directory. If there are any, the folder contains only its required
 	// entry, which is the concatenation of these files.
-	Pieces []string
+	PartsToConcatenate []string
 	// Changes are entries that override those of Snapshot. Their paths are relative to the folder.
 	Changes []changes.Entry
 
-	// Lacks is set by Compose to a required path that is in neither Snapshot nor Changes. It stays "" if none is
+	// MissingPath is set by Compose to a required path that is in neither Snapshot nor Changes. It stays "" if none is
 	// missing.
-	Lacks string
-	// IsAbsent is set by Compose if it has left the folder out because its required entry is missing.
-	IsAbsent bool
+	MissingPath string
+	// WasOmitted is set by Compose if it has left the folder out because its required entry is missing.
+	WasOmitted bool
 }
 
 // Composition describes a new snapshot that is assembled from parts of existing ones, without reading or writing any
@@ -41,16 +41,16 @@ type Composition struct {
 	Host    string
 	Time    time.Time
 	Folders []Folder
-	// Copies is the ID of the snapshot that holds the copies of changed files to which Folder.Changes refer, or "" if
-	// there is none. A copy whose name has no directory is in CopiesDir.
-	Copies string
+	// ChangedFilesSnapshot is the ID of the snapshot that holds the copies of changed files to which Folder.Changes refer, or "" if
+	// there is none. A copy whose name has no directory is in ChangedFilesDir.
+	ChangedFilesSnapshot string
 }
 
-// CopiesDir is the snapshot directory that holds the copies of files that changed while restic was reading them.
-const CopiesDir = "changed"
+// ChangedFilesDir is the snapshot directory that holds the copies of files that changed while restic was reading them.
+const ChangedFilesDir = "changed"
 
 // Compose stores the snapshot that c describes, and records in c's folders what was missing.
-func (r Repository) Compose(ctx context.Context, c *Composition) (Added, error) {
+func (r Repository) Compose(ctx context.Context, c *Composition) (AddedData, error) {
 	return r.withServer(ctx, Access{MayAdd: true}, func(ctx context.Context, s *server) error {
 		w := &snapshotComposer{treeStore: treeStore{Repository: r, server: s}, snapshotRoots: map[string]directory{}}
 		if err := w.loadMasterKey(ctx); err != nil {
@@ -71,17 +71,17 @@ type snapshotComposer struct {
 }
 
 func (w *snapshotComposer) compose(ctx context.Context, c *Composition) (err error) {
-	if c.Copies != "" {
-		if err := w.loadChangedFileCopies(ctx, c.Copies); err != nil {
+	if c.ChangedFilesSnapshot != "" {
+		if err := w.loadChangedFileCopies(ctx, c.ChangedFilesSnapshot); err != nil {
 			return err
 		}
 	}
 	top, contents := directory{}, map[string]directory{}
 	for i := range c.Folders {
 		f := &c.Folders[i]
-		content, err := w.readTopLevelDirectory(ctx, f.Snapshot, f.From)
-		if len(f.Pieces) > 0 {
-			content = directoryWithConcatenatedFile(content, f.Holds, f.Pieces)
+		content, err := w.readTopLevelDirectory(ctx, f.Snapshot, f.SnapshotDir)
+		if len(f.PartsToConcatenate) > 0 {
+			content = directoryWithConcatenatedFile(content, f.RequiredEntry, f.PartsToConcatenate)
 		}
 		if err == nil {
 			content, err = w.applyDirectoryChanges(ctx, f, content, buildChangeTree(f.Changes))
@@ -89,8 +89,8 @@ func (w *snapshotComposer) compose(ctx context.Context, c *Composition) (err err
 		if err != nil {
 			return err
 		}
-		f.IsAbsent = content[f.Holds] == nil
-		if f.IsAbsent {
+		f.WasOmitted = content[f.RequiredEntry] == nil
+		if f.WasOmitted {
 			continue
 		}
 		maps.Copy(content, contents[f.Name])
@@ -135,7 +135,7 @@ func (w *snapshotComposer) changedFileCopy(name string) rawNode {
 	if dir, file, hasDirectory := strings.Cut(name, "/"); hasDirectory {
 		return w.changedFileCopies[dir][file]
 	}
-	return w.changedFileCopies[CopiesDir][name]
+	return w.changedFileCopies[ChangedFilesDir][name]
 }
 
 // directoryWithConcatenatedFile returns a directory whose only file, name, is the concatenation of the files in from
@@ -239,7 +239,7 @@ func (w *snapshotComposer) applyDirectoryChanges(
 	listed := directory{}
 	for _, name := range c.entry.Names {
 		if content[name] == nil {
-			f.Lacks = path.Join(c.path, name)
+			f.MissingPath = path.Join(c.path, name)
 		} else {
 			listed[name] = content[name]
 		}
@@ -264,7 +264,7 @@ func (w *snapshotComposer) applyEntryChange(ctx context.Context, f *Folder, old 
 	case e != nil:
 		old = newNode(e, nodeFields{})
 	case subtree == "":
-		f.Lacks = c.path
+		f.MissingPath = c.path
 		return nil, nil
 	}
 	content, err := w.readDirectory(ctx, subtree)

@@ -43,7 +43,7 @@ func TestAComposedSnapshotIsOfOneMoment(t *testing.T) {
 	shell(t, root, `mkdir -p changed volume-a/_data && cd volume-a/_data && mkdir -p a/deep b/deep gone same
 		for f in a/deep/x b/deep/x gone/x same/x rewritten removed private becomes-dir; do echo "$f" >$f; done; ln -s old link`)
 	live := root + "/volume-a/_data"
-	tree, err := changes.Observe(changes.Source{Path: live})
+	tree, err := changes.RecordBaseline(changes.Source{Path: live})
 	must(t, err)
 	defer tree.Close()
 	must(t, changes.Flush([]*changes.Tree{tree}))
@@ -52,7 +52,7 @@ func TestAComposedSnapshotIsOfOneMoment(t *testing.T) {
 	shell(t, live, `mv a c && mv b a && mv c b; rm -r gone removed becomes-dir link; echo REWRITTEN >rewritten; chmod 600 private; ln -s new link
 		mkdir -p becomes-dir/empty; : >none; echo odd >"$(printf 'o"d\377\nd')"; ln rewritten hard; mkfifo pipe; chmod 711 .`)
 	for _, want := range []bool{false, true} {
-		if isStill, err := tree.Settle(ctx, changes.Step{Into: root + "/changed"}); err != nil || isStill != want {
+		if isStill, err := tree.CompareAndCopyChanges(ctx, changes.CompareOptions{CopiesDir: root + "/changed"}); err != nil || isStill != want {
 			t.Fatalf("still: %v, want %v: %v", isStill, want, err)
 		}
 	}
@@ -60,18 +60,18 @@ func TestAComposedSnapshotIsOfOneMoment(t *testing.T) {
 	want := shell(t, live, describe)
 	shell(t, live, "echo later >rewritten; echo later >late")
 
-	folder := Folder{Name: "volume-a", Snapshot: first, From: "volume-a", Holds: "_data", Changes: tree.Changes()}
+	folder := Folder{Name: "volume-a", Snapshot: first, SnapshotDir: "volume-a", RequiredEntry: "_data", Changes: tree.Changes()}
 	for i := range folder.Changes {
 		folder.Changes[i].Path = path.Join("_data", folder.Changes[i].Path)
 	}
-	c := Composition{Time: time.Now(), Copies: backUp(CopiesDir), Folders: []Folder{folder, {Name: "volume-b", Snapshot: first, From: "volume-b", Holds: "_data"}}}
+	c := Composition{Time: time.Now(), ChangedFilesSnapshot: backUp(ChangedFilesDir), Folders: []Folder{folder, {Name: "volume-b", Snapshot: first, SnapshotDir: "volume-b", RequiredEntry: "_data"}}}
 	added, err := repo.Compose(ctx, &c)
 	must(t, err)
-	if c.Folders[0].Lacks != "" || c.Folders[0].IsAbsent || !c.Folders[1].IsAbsent {
+	if c.Folders[0].MissingPath != "" || c.Folders[0].WasOmitted || !c.Folders[1].WasOmitted {
 		t.Errorf("%+v", c.Folders)
 	}
 	for _, args := range [][]string{{"check", "--read-data"}, {"restore", added.Snapshots[0], "--target=back"}} {
-		_, err = repo.Run(ctx, Access{Snapshots: added.Snapshots}, Command{Args: args})
+		_, err = repo.Run(ctx, Access{VisibleSnapshots: added.Snapshots}, Command{Args: args})
 		must(t, err)
 	}
 	if got := shell(t, root+"/back/volume-a/_data", describe); got != want {

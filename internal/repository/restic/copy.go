@@ -27,14 +27,14 @@ func (r Repository) CreateWithKeysOf(ctx context.Context, from Repository) error
 			return err
 		}
 	}
-	config, err := store.ReadAll(ctx, from.Store, from.Prefix+configFile, store.RecordLimit)
+	config, err := store.ReadAll(ctx, from.Store, from.Prefix+configFile, store.MaxRecordSize)
 	if err != nil {
 		return err
 	}
 	if err := store.WriteAll(ctx, r.Store, r.Prefix+configFile, config); err != nil {
 		return err
 	}
-	return r.Store.Settle(ctx, r.Prefix)
+	return r.Store.SyncDirectory(ctx, r.Prefix)
 }
 
 // copyFile durably copies a small file from another repository, unless this one already has an intact copy.
@@ -42,20 +42,20 @@ func (r Repository) copyFile(ctx context.Context, from Repository, dir, id strin
 	if err := r.verifyFileDigest(ctx, dir, id); !errors.Is(err, ErrDamaged) {
 		return err
 	}
-	content, err := store.ReadAll(ctx, from.Store, from.fileKey(dir, id), store.RecordLimit<<4)
+	content, err := store.ReadAll(ctx, from.Store, from.fileKey(dir, id), store.MaxRecordSize<<4)
 	if err == nil {
 		_, err = r.writeAndVerifyFile(ctx, dir, id, bytes.NewReader(content))
 	}
 	if err != nil {
 		return err
 	}
-	return r.Store.Settle(ctx, r.Prefix+dir+"/")
+	return r.Store.SyncDirectory(ctx, r.Prefix+dir+"/")
 }
 
 // CopySnapshot copies a snapshot under the same ID from the repository that was passed to CreateWithKeysOf. It
 // transfers only the missing chunks, and returns an ErrDamaged if either repository is damaged.
 func (r Repository) CopySnapshot(ctx context.Context, from Repository, snapshot string, reads func(int64)) error {
-	added, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, MayAdd: true, OnBytesRead: reads},
+	added, err := r.Run(ctx, Access{VisibleSnapshots: []string{snapshot}, MayAdd: true, OnBytesRead: reads},
 		Command{Args: []string{"copy", "--quiet", snapshot}, CopySource: &from})
 	if err != nil {
 		return r.diagnoseReadFailure(ctx, err)
@@ -68,5 +68,5 @@ func (r Repository) CopySnapshot(ctx context.Context, from Repository, snapshot 
 			return err
 		}
 	}
-	return r.Check(ctx, snapshot)
+	return r.CheckSnapshotStructure(ctx, snapshot)
 }

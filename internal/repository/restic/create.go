@@ -35,7 +35,7 @@ func randomBytes(n int) []byte {
 
 // Exists reports whether the repository was created completely, that is, whether its config file exists.
 func (r Repository) Exists(ctx context.Context) (bool, error) {
-	_, err := store.ReadAll(ctx, r.Store, r.Prefix+configFile, store.RecordLimit)
+	_, err := store.ReadAll(ctx, r.Store, r.Prefix+configFile, store.MaxRecordSize)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -77,13 +77,13 @@ func (r Repository) writeKeyAndConfig(ctx context.Context, key, config []byte) e
 	if _, err := r.writeAndVerifyFile(ctx, keysDir, hex.EncodeToString(id[:]), bytes.NewReader(key)); err != nil {
 		return err
 	}
-	if err := r.Store.Settle(ctx, r.Prefix+keysDir+"/"); err != nil {
+	if err := r.Store.SyncDirectory(ctx, r.Prefix+keysDir+"/"); err != nil {
 		return err
 	}
 	if err := store.WriteAll(ctx, r.Store, r.Prefix+configFile, config); err != nil {
 		return err
 	}
-	return r.Store.Settle(ctx, r.Prefix)
+	return r.Store.SyncDirectory(ctx, r.Prefix)
 }
 
 // keyFile is restic's key file: the master key, encrypted with a key that scrypt derives from the password.

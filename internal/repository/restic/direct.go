@@ -13,29 +13,29 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Direct runs a backup in which the restic that run starts on a host writes straight to the storage, bypassing requeen.
+// RunDirectBackup runs a backup in which the restic that run starts on a host writes straight to the storage, bypassing requeen.
 // It finds out what was added by listing the repository before and after. The new index and snapshot files are read
 // back, but the packs are not.
 //
 // Such a restic leaves its lock in the storage if it is killed. The caller prevents concurrent runs, so all existing
 // locks are stale, and are removed first.
-func (r Repository) Direct(ctx context.Context, run RemoteRunner) (Added, error) {
+func (r Repository) RunDirectBackup(ctx context.Context, run RemoteRunner) (AddedData, error) {
 	settings, err := r.directAccessSettings(ctx)
 	if err != nil {
-		return Added{}, err
+		return AddedData{}, err
 	}
 	before, err := r.listFilesByDirectory(ctx)
 	if err != nil {
-		return Added{}, err
+		return AddedData{}, err
 	}
 	for _, lock := range before[locksDir] {
 		// A lock that the storage refuses to delete is harmless, because it blocks no backup.
 		if err := r.Store.Remove(ctx, r.fileKey(locksDir, lock.Name)); err != nil && !errors.Is(err, store.ErrDeclined) {
-			return Added{}, err
+			return AddedData{}, err
 		}
 	}
 	if err := r.runWithDirectAccess(ctx, settings, io.Discard, run); err != nil {
-		return Added{}, err
+		return AddedData{}, err
 	}
 	return r.verifyAddedSince(ctx, before)
 }
@@ -71,9 +71,9 @@ func (c *progressLineWriter) Write(p []byte) (int, error) {
 // directAccessSettings returns the environment variables, including credentials, with which a host's restic reaches the
 // storage. It returns an error for a storage that hosts can't reach.
 func (r Repository) directAccessSettings(ctx context.Context) (map[string]string, error) {
-	storage, ok := store.As[store.Shared](r.Store)
+	storage, ok := store.As[store.DirectWritable](r.Store)
 	if !ok {
-		return nil, store.NotShared("they can't reach a directory of this machine")
+		return nil, store.DirectWriteError("they can't reach a directory of this machine")
 	}
 	return storage.ResticSettings(ctx, strings.TrimSuffix(r.Prefix, "/"))
 }
@@ -116,8 +116,8 @@ func (r Repository) listFilesByDirectory(ctx context.Context) (map[string][]file
 
 // verifyAddedSince returns what the repository has gained since the listing before. It verifies the new index and
 // snapshot files, and returns an error if there is no new snapshot.
-func (r Repository) verifyAddedSince(ctx context.Context, before map[string][]fileEntry) (added Added, err error) {
-	store.Refresh(ctx, r.Store, r.Prefix)
+func (r Repository) verifyAddedSince(ctx context.Context, before map[string][]fileEntry) (added AddedData, err error) {
+	store.RefreshCachedListing(ctx, r.Store, r.Prefix)
 	after, err := r.listFilesByDirectory(ctx)
 	if err != nil {
 		return added, err

@@ -53,5 +53,5 @@ func (r Repository) openRangeCached(
 	if content == nil {
 		return r.Store.OpenRange(ctx, key, offset, length)
 	}
-	return store.BytesRange(content, offset, length)
+	return store.OpenBytesRange(content, offset, length)
 }

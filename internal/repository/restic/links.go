@@ -22,11 +22,11 @@ const (
 // redirectToPresignedURL redirects a request for a range of a pack to a presigned URL of the storage, and reports
 // whether it did. The URL only permits reading that pack, which the host may read anyway.
 func (s *server) redirectToPresignedURL(w http.ResponseWriter, r *http.Request, dir, id string, length int64) bool {
-	signer, canSign := store.As[store.Signer](s.Store)
+	signer, canSign := store.As[store.URLSigner](s.Store)
 	if !canSign || !s.access.MayUsePresignedURLs {
 		return false
 	}
-	acceptsLink := r.Header.Get(packs.LinkHeader) != ""
+	acceptsLink := r.Header.Get(packs.SignedURLHeader) != ""
 	isPackDownload := r.Method == http.MethodGet && dir == dataDir
 	if !acceptsLink || !isPackDownload || length < minRedirectBytes {
 		return false
@@ -53,11 +53,11 @@ func (s *server) countDirectDownloadBytes(r *http.Request) {
 // sendCACertificates sends the CA certificates that a host needs to trust the storage's presigned URLs. The CA bundle
 // may also contain private keys, which are never sent.
 func (s *server) sendCACertificates(w http.ResponseWriter, r *http.Request) {
-	signer, canSign := store.As[store.Signer](s.Store)
+	signer, canSign := store.As[store.URLSigner](s.Store)
 	if !canSign {
 		return
 	}
-	bundle, _ := signer.LinkAuthorities(r.Context()) // without them the host's download fails, and requeen sends the data
+	bundle, _ := signer.TrustedCAs(r.Context()) // without them the host's download fails, and requeen sends the data
 	for block, rest := pem.Decode(bundle); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type == "CERTIFICATE" {
 			_ = pem.Encode(w, block) // the host notices a broken connection

@@ -32,7 +32,7 @@ func (s *signingStore) SignedLink(_ context.Context, key string, _ time.Duration
 	return s.server.URL + "/" + key, nil
 }
 
-func (s *signingStore) LinkAuthorities(context.Context) ([]byte, error) {
+func (s *signingStore) TrustedCAs(context.Context) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.server.Certificate().Raw}), nil
 }
 
@@ -83,8 +83,8 @@ func TestAHostFetchesPacksByLinksOrElseFromRequeen(t *testing.T) {
 		var said strings.Builder
 		s.server = server
 		s.read.Store(0)
-		_, err := r.Serve(t.Context(), Access{Snapshots: added.Snapshots, MayUsePresignedURLs: true, OnBytesRead: counted.Store}, func(ctx context.Context, _ string, conn io.ReadWriter) error {
-			return packs.Run(ctx, conn, &said, "restic", "restore", "--no-lock", "--no-cache", "--target="+target, added.Snapshots[0])
+		_, err := r.Serve(t.Context(), Access{VisibleSnapshots: added.Snapshots, MayUsePresignedURLs: true, OnBytesRead: counted.Store}, func(ctx context.Context, _ string, conn io.ReadWriter) error {
+			return packs.RunRestic(ctx, conn, &said, "restic", "restore", "--no-lock", "--no-cache", "--target="+target, added.Snapshots[0])
 		})
 		server.Close()
 		if restored, _ := os.ReadFile(filepath.Join(target, "stdin")); err != nil || !bytes.Equal(restored, content) {
@@ -105,7 +105,7 @@ func TestHostsGetOnlyTheCertificatesOfTheCABundle(t *testing.T) {
 		t.Fatal(err)
 	}
 	answer := httptest.NewRecorder()
-	(&server{Repository: r}).sendCACertificates(answer, httptest.NewRequest(http.MethodGet, packs.AuthoritiesPath, nil))
+	(&server{Repository: r}).sendCACertificates(answer, httptest.NewRequest(http.MethodGet, packs.CACertificatesEndpoint, nil))
 	if !bytes.Equal(answer.Body.Bytes(), certificate) {
 		t.Errorf("the host gets %q", answer.Body)
 	}

@@ -52,7 +52,9 @@ func (m Marks) IsClosedToNewSnapshots() bool {
 }
 
 // Marks lists the repository's root directory, which holds its marker files.
-func (r Repository) Marks(ctx context.Context) (Marks, error) { return r.Store.Names(ctx, r.Prefix) }
+func (r Repository) Marks(ctx context.Context) (Marks, error) {
+	return r.Store.ListNames(ctx, r.Prefix)
+}
 
 // SetMark writes a marker file with text as its content. A write that the storage declines is not an error, because it
 // means that the file already exists and can't be replaced.
@@ -71,7 +73,7 @@ func (r Repository) ClearMark(ctx context.Context, mark Mark) error {
 // RecordedDamage returns the damage that the marker file MarkDamaged records, as an ErrDamaged. It returns nil if that
 // file does not exist.
 func (r Repository) RecordedDamage(ctx context.Context) error {
-	text, err := store.ReadAll(ctx, r.Store, r.Prefix+string(MarkDamaged), store.RecordLimit)
+	text, err := store.ReadAll(ctx, r.Store, r.Prefix+string(MarkDamaged), store.MaxRecordSize)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

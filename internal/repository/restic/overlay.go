@@ -34,7 +34,7 @@ func (o memoryOverlayStore) Create(_ context.Context, key string) (store.Writer,
 	return &overlayWriter{overlay: o, key: key}, nil
 }
 
-func (memoryOverlayStore) Settle(context.Context, string) error { return nil }
+func (memoryOverlayStore) SyncDirectory(context.Context, string) error { return nil }
 
 func (o memoryOverlayStore) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	if content, has := o.addedObjects[key]; has {
@@ -48,7 +48,7 @@ func (o memoryOverlayStore) OpenRange(ctx context.Context, key string, offset, l
 	if !has {
 		return o.Store.OpenRange(ctx, key, offset, length)
 	}
-	return store.BytesRange(content, offset, length)
+	return store.OpenBytesRange(content, offset, length)
 }
 
 func (o memoryOverlayStore) List(ctx context.Context, prefix string) ([]store.Object, error) {

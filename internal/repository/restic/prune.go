@@ -85,13 +85,13 @@ func (r Repository) Remove(ctx context.Context, c Contents) error {
 			}
 		}
 		if part != "" && slices.ContainsFunc(left, isOfPart) {
-			if err := r.Store.Settle(ctx, path.Dir(r.Prefix+part)+"/"); err != nil {
+			if err := r.Store.SyncDirectory(ctx, path.Dir(r.Prefix+part)+"/"); err != nil {
 				return err
 			}
 		}
 		left = slices.DeleteFunc(left, isOfPart)
 	}
-	packDirs, err := r.Store.Names(ctx, r.Prefix+dataDir+"/")
+	packDirs, err := r.Store.ListNames(ctx, r.Prefix+dataDir+"/")
 	for _, dir := range []string{dataDir, indexDir, keysDir, locksDir, snapshotsDir} {
 		dirs = append(dirs, r.Prefix+dir+"/")
 	}
@@ -99,7 +99,7 @@ func (r Repository) Remove(ctx context.Context, c Contents) error {
 		dirs = append(dirs, r.Prefix+dataDir+"/"+dir+"/")
 	}
 	for _, dir := range slices.Backward(dirs) {
-		err = cmp.Or(err, r.Store.Tidy(ctx, dir))
+		err = cmp.Or(err, r.Store.RemoveEmptyDirectory(ctx, dir))
 	}
 	return err
 }
@@ -124,7 +124,7 @@ func (r Repository) RemoveUnneededSnapshots(ctx context.Context, c Contents, nee
 		}
 	}
 	// The removals must be durable before a prune, or a snapshot could reappear without its data.
-	return r.Store.Settle(ctx, r.Prefix+snapshotsDir+"/")
+	return r.Store.SyncDirectory(ctx, r.Prefix+snapshotsDir+"/")
 }
 
 // A prune rewrites partly unused packs. It repacks at most 1/maxRepackDivisor of the repository, or minRepackLimitBytes
@@ -143,7 +143,7 @@ func (r Repository) Prune(ctx context.Context, c Contents, needed []string, read
 	}
 	prune := func(repack int64) error {
 		args := []string{"prune", "--quiet", "--max-unused=" + unused, "--max-repack-size=" + strconv.FormatInt(repack, 10)}
-		_, err := r.Run(ctx, Access{Snapshots: needed, MayAdd: true, MayRemove: true, OnBytesRead: reads}, Command{Args: args})
+		_, err := r.Run(ctx, Access{VisibleSnapshots: needed, MayAdd: true, MayRemove: true, OnBytesRead: reads}, Command{Args: args})
 		return err
 	}
 	err := prune(max(c.Bytes/maxRepackDivisor, minRepackLimitBytes))
@@ -172,5 +172,5 @@ func (s *server) removeFile(ctx context.Context, dir, id string) error {
 	if err := s.Store.Remove(ctx, s.fileKey(dir, id)); err != nil || dir != indexDir {
 		return err
 	}
-	return s.Store.Settle(ctx, s.Prefix+indexDir+"/")
+	return s.Store.SyncDirectory(ctx, s.Prefix+indexDir+"/")
 }

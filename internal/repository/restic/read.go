@@ -12,16 +12,16 @@ import (
 	"strings"
 )
 
-// StreamName is the name of the file in a snapshot that holds a source which was backed up as one tar stream. The
+// StreamFileName is the name of the file in a snapshot that holds a source which was backed up as one tar stream. The
 // archive's bytes are encoded by ZeroSwapReader.
-const StreamName = "data.tar.swapped"
+const StreamFileName = "data.tar.swapped"
 
 // DumpFileName is the name of the file in a snapshot that holds the output of a database's dump command.
 const DumpFileName = "dump"
 
-// Check verifies that the index and a snapshot's directories can be read, and that every pack which they refer to
+// CheckSnapshotStructure verifies that the index and a snapshot's directories can be read, and that every pack which they refer to
 // exists with the right size. It reads no file contents.
-func (r Repository) Check(ctx context.Context, snapshot string) error {
+func (r Repository) CheckSnapshotStructure(ctx context.Context, snapshot string) error {
 	if err := r.verifyFileDigest(ctx, snapshotsDir, snapshot); err != nil {
 		return err
 	}
@@ -50,12 +50,12 @@ var errFileMissing = fmt.Errorf("%w: a file is missing", ErrDamaged)
 // so it fails if a concurrent prune moves the chunks.
 func (r Repository) runResticDump(ctx context.Context, snapshot, name string, reads func(int64), to io.Writer) error {
 	command := Command{Args: []string{"dump", "--no-lock", snapshot, name}, Stdout: to}
-	_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, OnBytesRead: reads}, command)
-	if errors.Is(err, errFileMissing) && r.Check(ctx, snapshot) == nil {
+	_, err := r.Run(ctx, Access{VisibleSnapshots: []string{snapshot}, OnBytesRead: reads}, command)
+	if errors.Is(err, errFileMissing) && r.CheckSnapshotStructure(ctx, snapshot) == nil {
 		return errors.New("its restic repository was pruned while it was read")
 	}
 	base := path.Base(name)
-	isSingleFile := base == StreamName || base == DumpFileName
+	isSingleFile := base == StreamFileName || base == DumpFileName
 	if err == nil && !isSingleFile {
 		return r.checkDirectories(ctx, snapshot, strings.TrimPrefix(name, "/"))
 	}
@@ -77,12 +77,12 @@ func (r Repository) checkDirectories(ctx context.Context, snapshot, folder strin
 	return cmp.Or(err, readable.Damage)
 }
 
-// Archive returns a snapshot's folder, or the whole snapshot if folder is "", as a tar archive whose paths start with
-// "./". If isStream is set, that is the archive stored in StreamName. Otherwise it holds the folder's files,
+// OpenAsTar returns a snapshot's folder, or the whole snapshot if folder is "", as a tar archive whose paths start with
+// "./". If isStream is set, that is the archive stored in StreamFileName. Otherwise it holds the folder's files,
 // directories and symbolic links. The archive is complete only if the reader ends with io.EOF.
-func (r Repository) Archive(ctx context.Context, snapshot, folder string, isStream bool, reads func(int64)) io.ReadCloser {
+func (r Repository) OpenAsTar(ctx context.Context, snapshot, folder string, isStream bool, reads func(int64)) io.ReadCloser {
 	if isStream {
-		in := r.openResticDump(ctx, snapshot, path.Join("/", folder, StreamName), reads)
+		in := r.openResticDump(ctx, snapshot, path.Join("/", folder, StreamFileName), reads)
 		return struct {
 			io.Reader
 			io.Closer

@@ -24,8 +24,8 @@ const (
 	// baseMemoryPerHost is the memory in bytes that serving one host needs apart from its packs: the upload window,
 	// buffers and ssh.
 	baseMemoryPerHost = 12 << 20
-	// PacksPerHost is the number of packs that each host uploads concurrently when many hosts are backed up at once.
-	PacksPerHost = 2
+	// ConcurrentPacksPerHost is the number of packs that each host uploads concurrently when many hosts are backed up at once.
+	ConcurrentPacksPerHost = 2
 )
 
 // spooledUploadSlots is the semaphore that limits concurrent uploads of spooled packs.
@@ -40,7 +40,7 @@ func canSpoolToDisk() bool {
 	if unix.Access(dir, unix.W_OK) != nil || unix.Statfs(dir, &disk) != nil {
 		return false
 	}
-	return disk.Type != tmpfs && changes.Free(dir) >= minSpoolFreeBytes
+	return disk.Type != tmpfs && changes.FreeBytes(dir) >= minSpoolFreeBytes
 }
 
 // MemoryPerHost returns how many bytes of this machine's memory each host needs when many hosts are backed up at once.
@@ -48,7 +48,7 @@ func MemoryPerHost() int64 {
 	if canSpoolToDisk() {
 		return baseMemoryPerHost
 	}
-	return baseMemoryPerHost + PacksPerHost*(targetPackSize+targetPackSize/4)
+	return baseMemoryPerHost + ConcurrentPacksPerHost*(targetPackSize+targetPackSize/4)
 }
 
 // receivePack reads a pack from body into memory. The caller may use content until it calls release.

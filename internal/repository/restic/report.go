@@ -6,23 +6,23 @@ import (
 	"syscall"
 )
 
-// Report accumulates the result of restic backup --json from its output lines.
-type Report struct {
+// BackupReport accumulates the result of restic backup --json from its output lines.
+type BackupReport struct {
 	Progress func(bytes int64) // called with the bytes processed so far; may be nil
 
-	Content int64    // the total size in bytes of the files that were processed
-	Unread  []Unread // the files that restic could not read and has left out of the snapshot
-	Failure string   // the message of restic's fatal error, or "" if there was none
+	ContentBytes    int64            // the total size in bytes of the files that were processed
+	UnreadableFiles []UnreadableFile // the files that restic could not read and has left out of the snapshot
+	Failure         string           // the message of restic's fatal error, or "" if there was none
 }
 
-// Unread is a file that restic could not read.
-type Unread struct {
+// UnreadableFile is a file that restic could not read.
+type UnreadableFile struct {
 	Path  string
 	Cause string // the error message, or "" if restic reports none, as can happen before 0.17
 }
 
 // HasVanished reports whether the file could not be read because it no longer existed.
-func (u Unread) HasVanished() bool { return strings.HasSuffix(u.Cause, syscall.ENOENT.Error()) }
+func (u UnreadableFile) HasVanished() bool { return strings.HasSuffix(u.Cause, syscall.ENOENT.Error()) }
 
 // ExitCodeIncomplete is restic's exit status after it has created a snapshot that lacks some unreadable files.
 const ExitCodeIncomplete = 3
@@ -42,8 +42,8 @@ type backupOutputLine struct {
 	Bytes     int64 `json:"total_bytes_processed"`
 }
 
-// Line adds one line of restic's output to the report. It returns false if the line is not a known JSON message.
-func (r *Report) Line(line string) bool {
+// ParseLine adds one line of restic's output to the report. It returns false if the line is not a known JSON message.
+func (r *BackupReport) ParseLine(line string) bool {
 	var m backupOutputLine
 	if json.Unmarshal([]byte(line), &m) != nil {
 		return false
@@ -54,7 +54,7 @@ func (r *Report) Line(line string) bool {
 			r.Progress(m.BytesDone)
 		}
 	case "summary":
-		r.Content = m.Bytes
+		r.ContentBytes = m.Bytes
 	case "exit_error":
 		if m.Code != ExitCodeIncomplete {
 			r.Failure = "restic has failed: " + m.Text
@@ -70,10 +70,10 @@ func (r *Report) Line(line string) bool {
 }
 
 // addUnreadFile adds the file that an error message names to the unreadable files.
-func (r *Report) addUnreadFile(m backupOutputLine) {
+func (r *BackupReport) addUnreadFile(m backupOutputLine) {
 	cause, number := m.Error.Message, syscall.Errno(0)
 	if json.Unmarshal(m.Error.Err, &number) == nil {
 		cause = number.Error()
 	}
-	r.Unread = append(r.Unread, Unread{m.Item, cause})
+	r.UnreadableFiles = append(r.UnreadableFiles, UnreadableFile{m.Item, cause})
 }

@@ -15,16 +15,16 @@ func TestAnUnreadFileIsNoFailureOfTheRun(t *testing.T) {
 		"0.18": {[]string{`{"message_type":"error","error":{"message":"open a: no such file or directory"},"during":"archival","item":"a"}`,
 			`{"message_type":"exit_error","code":3,"message":"Warning: at least one source file could not be read"}`}, true},
 	} {
-		var r Report
+		var r BackupReport
 		for _, line := range c.lines {
-			r.Line(line)
+			r.ParseLine(line)
 		}
-		if r.Failure != "" || len(r.Unread) != 1 || r.Unread[0].Path != "a" || r.Unread[0].HasVanished() != c.hasVanished {
+		if r.Failure != "" || len(r.UnreadableFiles) != 1 || r.UnreadableFiles[0].Path != "a" || r.UnreadableFiles[0].HasVanished() != c.hasVanished {
 			t.Errorf("%s: %+v", name, r)
 		}
 	}
-	var r Report
-	if r.Line(`{"message_type":"exit_error","code":1,"message":"wrong password"}`); !strings.Contains(r.Failure, "wrong password") {
+	var r BackupReport
+	if r.ParseLine(`{"message_type":"exit_error","code":1,"message":"wrong password"}`); !strings.Contains(r.Failure, "wrong password") {
 		t.Errorf("%+v", r)
 	}
 }

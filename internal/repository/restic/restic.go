@@ -38,7 +38,7 @@ type Repository struct {
 
 // Access holds the permissions of one restic process. The zero value allows only reading, and hides all snapshots.
 type Access struct {
-	Snapshots                    []string // the IDs of the existing snapshots that the process may see
+	VisibleSnapshots             []string // the IDs of the existing snapshots that the process may see
 	MayAdd                       bool
 	MayRemove                    bool
 	MayUsePresignedURLs          bool              // the process may download packs from the storage through presigned URLs
@@ -46,9 +46,9 @@ type Access struct {
 	OnBytesRead                  func(bytes int64) // called with the bytes read so far; may be nil
 }
 
-// Added describes what a restic process has stored. Except for the packs of a direct upload, all of it is durable, and
+// AddedData describes what a restic process has stored. Except for the packs of a direct upload, all of it is durable, and
 // was verified by reading it back or by a checksum.
-type Added struct {
+type AddedData struct {
 	Snapshots         []string
 	Bytes             int64
 	UsedPresignedURLs bool // the process was redirected to at least one presigned URL
@@ -72,7 +72,7 @@ const uploadWindowBytes = 4<<20 - 1
 
 // Serve serves the repository, with the permissions a, to the restic that run starts on a host. It returns what that
 // restic has added.
-func (r Repository) Serve(ctx context.Context, a Access, run RemoteRunner) (Added, error) {
+func (r Repository) Serve(ctx context.Context, a Access, run RemoteRunner) (AddedData, error) {
 	return r.withServer(ctx, a, func(ctx context.Context, s *server) error {
 		debug.FreeOSMemory() // the host may be this machine, whose memory restic then needs
 		near, far := net.Pipe()
@@ -117,13 +117,13 @@ type Command struct {
 }
 
 // Run runs restic on this machine against the repository, with the permissions a. It returns what restic has added.
-func (r Repository) Run(ctx context.Context, a Access, c Command) (Added, error) {
+func (r Repository) Run(ctx context.Context, a Access, c Command) (AddedData, error) {
 	return r.serveOnLoopback(ctx, a, func(ctx context.Context, url string) error {
 		env := []string{"RESTIC_REPOSITORY=" + url, "RESTIC_PASSWORD=" + r.Password}
 		if c.CopySource == nil {
 			return runLocalRestic(ctx, c, env)
 		}
-		readOnly := Access{Snapshots: a.Snapshots, OnBytesRead: a.OnBytesRead}
+		readOnly := Access{VisibleSnapshots: a.VisibleSnapshots, OnBytesRead: a.OnBytesRead}
 		_, err := c.CopySource.serveOnLoopback(ctx, readOnly, func(ctx context.Context, from string) error {
 			return runLocalRestic(ctx, c,
 				append(env, "RESTIC_FROM_REPOSITORY="+from, "RESTIC_FROM_PASSWORD="+c.CopySource.Password))
@@ -136,7 +136,7 @@ func (r Repository) Run(ctx context.Context, a Access, c Command) (Added, error)
 // keeps other users of the machine out.
 func (r Repository) serveOnLoopback(
 	ctx context.Context, a Access, use func(ctx context.Context, url string) error,
-) (Added, error) {
+) (AddedData, error) {
 	return r.withServer(ctx, a, func(ctx context.Context, s *server) error {
 		listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 		if err != nil {
@@ -204,7 +204,7 @@ func runLocalRestic(ctx context.Context, c Command, env []string) error {
 	if dir, err := createScratchDirectory(); err == nil {
 		env = append(env, "TMPDIR="+dir)
 		defer func() { _ = os.RemoveAll(dir) }()
-		if c.CopySource == nil && !c.DisableCache && changes.Free(dir) >= minCacheFreeBytes {
+		if c.CopySource == nil && !c.DisableCache && changes.FreeBytes(dir) >= minCacheFreeBytes {
 			cache = "--cache-dir=" + dir
 		}
 	}
@@ -237,7 +237,7 @@ func runAndCopyStdout(cmd *exec.Cmd, to io.Writer) error {
 	if err != nil {
 		return err
 	}
-	process.SetOOMScore(cmd.Process.Pid, process.OOMWorker)
+	process.SetOOMScore(cmd.Process.Pid, process.OOMScoreWorker)
 	if _, err = io.Copy(to, out); err != nil {
 		_ = cmd.Process.Kill()
 	}

@@ -55,7 +55,7 @@ func (s SalvageScope) includes(name string) bool {
 type Loss struct {
 	Path          string // relative to the source; "." means that the whole source is lost
 	IsDirectory   bool
-	Head          []byte // the file's first bytes, if they are readable
+	FirstBytes    []byte // the file's first bytes, if they are readable
 	parentEntries directory
 }
 
@@ -147,7 +147,7 @@ func (v *salvageRun) writeSalvagedSnapshot(ctx context.Context, snapshot string)
 		return err
 	}
 	maps.DeleteFunc(top, func(name string, _ rawNode) bool {
-		return v.scope.IsStream && name != StreamName && name != DumpFileName
+		return v.scope.IsStream && name != StreamFileName && name != DumpFileName
 	})
 	source := &salvagedTree{entries: top}
 	if err := v.collectTreesAndBlobIDs(ctx, source); err != nil {
@@ -407,7 +407,7 @@ func (v *salvageRun) storeReadableEntries(ctx context.Context, t *salvagedTree) 
 		case f.Subtree != "":
 			v.Lost = append(v.Lost, Loss{Path: t.entryPath(name), IsDirectory: true})
 		case containsAny(v.LostBlobs, blobs) || containsAny(v.scope.KnownLostBlobs, blobs):
-			v.Lost = append(v.Lost, Loss{Path: t.entryPath(name), Head: v.fileHeads[blobs[0]], parentEntries: t.entries})
+			v.Lost = append(v.Lost, Loss{Path: t.entryPath(name), FirstBytes: v.fileHeads[blobs[0]], parentEntries: t.entries})
 		default:
 			readable[name] = n
 		}

@@ -21,7 +21,7 @@ import (
 // directories.
 type FileSelection struct {
 	snapshotComposer
-	choice *archive.Choice
+	choice *archive.Selection
 	files  []selectedFile // each directory precedes its entries
 }
 
@@ -34,7 +34,7 @@ type selectedFile struct {
 }
 
 // SelectFiles finds the files that choice selects in a top-level folder of a snapshot. It reads no file contents.
-func (r Repository) SelectFiles(ctx context.Context, snapshot, folder string, choice *archive.Choice) (*FileSelection, error) {
+func (r Repository) SelectFiles(ctx context.Context, snapshot, folder string, choice *archive.Selection) (*FileSelection, error) {
 	c := &FileSelection{
 		snapshotComposer: snapshotComposer{treeStore: treeStore{Repository: r}, snapshotRoots: map[string]directory{}},
 		choice:           choice,

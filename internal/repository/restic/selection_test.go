@@ -20,7 +20,7 @@ func TestChosenFilesComeBackAsTheyWere(t *testing.T) {
 		cd a/b; echo 1 >'"ü", [x]*'; ln '"ü", [x]*' same; : >empty; ln -s ../other link; mkfifo pipe; chmod 4751 same; chmod 2750 ..`)
 	added, err := repo.Run(ctx, Access{MayAdd: true}, Command{Args: []string{"backup", "volume-a/_data"}})
 	must(t, err)
-	choice := archive.NewChoice([]string{"a/b"})
+	choice := archive.NewSelection([]string{"a/b"})
 	chosen, err := repo.SelectFiles(ctx, added.Snapshots[0], "volume-a", choice)
 	must(t, err)
 	var tar, read bytes.Buffer

@@ -65,14 +65,14 @@ type server struct {
 	mu           sync.Mutex
 	locks        map[string][]byte
 	unsyncedDirs map[string]bool // the directories whose new files are not yet durable
-	added        Added
+	added        AddedData
 	bytesRead    int64
 	freeBuffers  [][]byte // idle buffers for receiving packs
 }
 
 // withServer calls use with a new server that has the permissions a. It then waits for all requests, makes the new
 // files durable, and returns what was added.
-func (r Repository) withServer(ctx context.Context, a Access, use func(context.Context, *server) error) (Added, error) {
+func (r Repository) withServer(ctx context.Context, a Access, use func(context.Context, *server) error) (AddedData, error) {
 	call, fail := context.WithCancelCause(ctx)
 	s := &server{Repository: r, access: a, abort: fail, locks: map[string][]byte{}, unsyncedDirs: map[string]bool{}}
 	s.checksummedPackCount.Store(rand.Int64N(packReadBackInterval))
@@ -104,9 +104,9 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case subtle.ConstantTimeCompare([]byte(secret), []byte(s.secret)) != 1 || r.Context().Err() != nil:
 		w.WriteHeader(http.StatusForbidden)
-	case r.URL.Path == packs.FetchedPath && s.access.MayUsePresignedURLs:
+	case r.URL.Path == packs.FetchedBytesEndpoint && s.access.MayUsePresignedURLs:
 		s.countDirectDownloadBytes(r)
-	case r.URL.Path == packs.AuthoritiesPath && s.access.MayUsePresignedURLs:
+	case r.URL.Path == packs.CACertificatesEndpoint && s.access.MayUsePresignedURLs:
 		s.sendCACertificates(w, r)
 	case parts == nil:
 		w.WriteHeader(http.StatusNotFound)
@@ -169,7 +169,7 @@ func (s *server) sendFileList(ctx context.Context, w http.ResponseWriter, dir st
 	}
 	if dir == snapshotsDir {
 		s.mu.Lock()
-		seen := slices.Concat(s.access.Snapshots, s.added.Snapshots)
+		seen := slices.Concat(s.access.VisibleSnapshots, s.added.Snapshots)
 		s.mu.Unlock()
 		list = slices.DeleteFunc(list, func(e fileEntry) bool { return !slices.Contains(seen, e.Name) })
 	}
@@ -326,7 +326,7 @@ func (s *server) syncNewFiles(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for dir := range s.unsyncedDirs {
-		if err := s.Store.Settle(ctx, dir); err != nil {
+		if err := s.Store.SyncDirectory(ctx, dir); err != nil {
 			return err
 		}
 		delete(s.unsyncedDirs, dir)
@@ -336,7 +336,7 @@ func (s *server) syncNewFiles(ctx context.Context) error {
 
 // handleLockRequest handles a request to list, add, read or remove restic's locks, which are kept only in memory.
 func (s *server) handleLockRequest(w http.ResponseWriter, r *http.Request, id string) {
-	body, _ := io.ReadAll(io.LimitReader(r.Body, store.RecordLimit))
+	body, _ := io.ReadAll(io.LimitReader(r.Body, store.MaxRecordSize))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	held, isHeld := s.locks[id]

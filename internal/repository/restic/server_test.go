@@ -86,9 +86,9 @@ func TestOnlyVanishedFilesMayBeMissing(t *testing.T) {
 		`{"Op":"lstat","Path":"a","Err":2}`: true, `{"message":"lstat a: no such file or directory"}`: true,
 		`{"Op":"read","Path":"a","Err":5}`: false, `{"message":"read a: input/output error"}`: false, `{}`: false,
 	} {
-		var r Report
-		r.Line(`{"message_type":"error","error":` + cause + `,"during":"archival","item":"/a"}`)
-		if len(r.Unread) != 1 || r.Unread[0].HasVanished() != hasVanished {
+		var r BackupReport
+		r.ParseLine(`{"message_type":"error","error":` + cause + `,"during":"archival","item":"/a"}`)
+		if len(r.UnreadableFiles) != 1 || r.UnreadableFiles[0].HasVanished() != hasVanished {
 			t.Errorf("%s: %+v", cause, r)
 		}
 	}

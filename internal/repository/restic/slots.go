@@ -7,12 +7,12 @@ import (
 	"github.com/requeen/requeen/internal/base/process"
 )
 
-// ChecksAtOnce returns how many restic check processes may run concurrently: one for each GiB of free memory, at least
+// MaxConcurrentChecks returns how many restic check processes may run concurrently: one for each GiB of free memory, at least
 // one and at most three. Each process needs about 80 MB, and more for a large index.
-var ChecksAtOnce = sync.OnceValue(func() int { return int(min(max(process.FreeMemory()>>30, 1), 3)) })
+var MaxConcurrentChecks = sync.OnceValue(func() int { return int(min(max(process.FreeMemory()>>30, 1), 3)) })
 
 // checkSlots returns the semaphore that limits concurrent restic check processes.
-var checkSlots = sync.OnceValue(func() chan struct{} { return make(chan struct{}, ChecksAtOnce()) })
+var checkSlots = sync.OnceValue(func() chan struct{} { return make(chan struct{}, MaxConcurrentChecks()) })
 
 // acquireCheckSlot waits until another restic check process may start. The caller calls release when that process has
 // ended.

@@ -34,7 +34,7 @@ func (r Repository) LocateStreams(ctx context.Context, snapshot string, folders 
 		if err != nil {
 			return nil, err
 		}
-		content[folder] = dir[StreamName].blobIDs()
+		content[folder] = dir[StreamFileName].blobIDs()
 		all = append(all, content[folder]...)
 	}
 	places, err := w.locateDataBlobs(ctx, all)
@@ -96,7 +96,7 @@ type fetchResult struct {
 func (s *StreamIndex) Open(ctx context.Context, r Repository, folder string) (*Stream, error) {
 	blobs := s.blobsByFolder[folder]
 	if len(blobs) == 0 || slices.ContainsFunc(blobs, func(at blobLocation) bool { return !IsID(at.packID) }) {
-		return nil, fmt.Errorf("%w: no index has all of %s/%s", ErrDamaged, folder, StreamName)
+		return nil, fmt.Errorf("%w: no index has all of %s/%s", ErrDamaged, folder, StreamFileName)
 	}
 	return r.openBlobStream(ctx, s.key, blobs, func(plain []byte) { swapZeroBytes(plain, plain) }), nil
 }
@@ -147,7 +147,7 @@ func (s *Stream) Read(p []byte) (int, error) {
 // skipping.
 func (s *Stream) loadNextBlob() error {
 	s.blobsSinceSkip++
-	for len(s.pendingFetches) < min(s.blobsSinceSkip, store.RequestsAtOnce, len(s.remainingBlobs)) {
+	for len(s.pendingFetches) < min(s.blobsSinceSkip, store.MaxConcurrentReads, len(s.remainingBlobs)) {
 		s.pendingFetches = append(s.pendingFetches, s.fetch(s.remainingBlobs[len(s.pendingFetches)]))
 	}
 	select {

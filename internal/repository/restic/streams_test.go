@@ -28,16 +28,16 @@ func TestAJoinedStreamIsReadByResticAndInParts(t *testing.T) {
 	pieces, err := repo.Run(ctx, Access{MayAdd: true}, Command{Args: []string{"backup", "pieces"}})
 	must(t, err)
 	c := Composition{Time: time.Now(), Folders: []Folder{
-		{Name: "image-a", Snapshot: pieces.Snapshots[0], From: "pieces", Holds: StreamName, Pieces: []string{"1", "2", "1"}},
-		{Name: "image-b", Snapshot: pieces.Snapshots[0], From: "pieces", Holds: StreamName, Pieces: []string{"1", "3"}},
+		{Name: "image-a", Snapshot: pieces.Snapshots[0], SnapshotDir: "pieces", RequiredEntry: StreamFileName, PartsToConcatenate: []string{"1", "2", "1"}},
+		{Name: "image-b", Snapshot: pieces.Snapshots[0], SnapshotDir: "pieces", RequiredEntry: StreamFileName, PartsToConcatenate: []string{"1", "3"}},
 	}}
 	added, err := repo.Compose(ctx, &c)
 	must(t, err)
-	if c.Folders[0].IsAbsent || !c.Folders[1].IsAbsent {
+	if c.Folders[0].WasOmitted || !c.Folders[1].WasOmitted {
 		t.Errorf("%+v", c.Folders)
 	}
 	want, snapshot := slices.Concat(head, layer, head), added.Snapshots[0]
-	byRestic := repo.Archive(ctx, snapshot, "image-a", true, nil)
+	byRestic := repo.OpenAsTar(ctx, snapshot, "image-a", true, nil)
 	if got, err := io.ReadAll(byRestic); errors.Join(err, byRestic.Close()) != nil || !bytes.Equal(got, want) {
 		t.Errorf("restic reads %d other bytes: %v", len(got), err)
 	}

@@ -42,7 +42,7 @@ func swapZeroBytes(to, from []byte) {
 }
 
 // ZeroSwapReader exchanges zero bytes with a rare byte value while it reads, which improves restic's deduplication. The
-// exchange is its own inverse, so it both encodes a tar archive for the file StreamName and decodes it.
+// exchange is its own inverse, so it both encodes a tar archive for the file StreamFileName and decodes it.
 type ZeroSwapReader struct{ io.Reader }
 
 func (s ZeroSwapReader) Read(p []byte) (int, error) {
@@ -51,13 +51,13 @@ func (s ZeroSwapReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// SwapWriter exchanges zero bytes with a rare byte value, as ZeroSwapReader does, and writes the result to To.
-type SwapWriter struct {
+// ZeroSwapWriter exchanges zero bytes with a rare byte value, as ZeroSwapReader does, and writes the result to To.
+type ZeroSwapWriter struct {
 	To     io.Writer
 	buffer []byte
 }
 
-func (s *SwapWriter) Write(p []byte) (int, error) {
+func (s *ZeroSwapWriter) Write(p []byte) (int, error) {
 	if len(s.buffer) < len(p) {
 		s.buffer = make([]byte, len(p))
 	}

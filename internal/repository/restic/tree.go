@@ -91,14 +91,14 @@ func (t *Tree) ForFolder(folder string) *Tree {
 	return &Tree{snapshotIndex: t.snapshotIndex, folder: folder, sharesPackCache: true}
 }
 
-// Top returns restic's JSON entry for the source's root directory or file. It returns nil unless the folder has exactly
+// RootEntryJSON returns restic's JSON entry for the source's root directory or file. It returns nil unless the folder has exactly
 // one entry, of the kind that IsFile specifies.
-func (t *Tree) Top(ctx context.Context) ([]byte, error) {
+func (t *Tree) RootEntryJSON(ctx context.Context) ([]byte, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	folder, err := t.readTopLevelDirectory(ctx, t.snapshot, t.folder)
 	if t.HasStream {
-		delete(folder, StreamName)
+		delete(folder, StreamFileName)
 	}
 	if top := slices.Collect(maps.Values(folder)); len(top) == 1 && (top[0].fields().Subtree == "") == t.IsFile {
 		return top[0], err
@@ -109,7 +109,7 @@ func (t *Tree) Top(ctx context.Context) ([]byte, error) {
 // Listing returns all directories of the source with their entries, and reads no file contents. It does not descend
 // into a directory whose subtree in known, which is keyed by path, is unchanged.
 func (t *Tree) Listing(ctx context.Context, known map[string]staging.Subtree) ([]staging.Directory, error) {
-	top, err := t.Top(ctx)
+	top, err := t.RootEntryJSON(ctx)
 	if top == nil {
 		return nil, cmp.Or(err, fmt.Errorf("the snapshot %.8s holds something other than one directory", t.snapshot))
 	}
@@ -234,7 +234,7 @@ func (t *Tree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byt
 	defer cancel()
 	var coming []chan []byte
 	for i, run := range runs {
-		for len(coming) < min(i+store.RequestsAtOnce, len(runs)) {
+		for len(coming) < min(i+store.MaxConcurrentReads, len(runs)) {
 			next, sealed := runs[len(coming)], make(chan []byte, 1)
 			coming = append(coming, sealed)
 			go func() { sealed <- t.readAdjacentBlobs(ctx, next) }()

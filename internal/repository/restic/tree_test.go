@@ -52,7 +52,7 @@ func (c *copied) Listing(ctx context.Context, known map[string]staging.Subtree) 
 	return list, err
 }
 
-func (c *copied) build(snapshot string) staging.Transfer {
+func (c *copied) build(snapshot string) staging.TransferStats {
 	var err error
 	c.Tree, err = c.repo.Tree(c.Context(), snapshot, "volume-a")
 	must(c.T, err)
@@ -73,13 +73,13 @@ func (c *copied) backUp() string {
 
 func (c *copied) restore(from Repository, snapshot, target string) {
 	must(c.T, os.RemoveAll(target))
-	_, err := from.Run(c.Context(), Access{Snapshots: []string{snapshot}},
+	_, err := from.Run(c.Context(), Access{VisibleSnapshots: []string{snapshot}},
 		Command{Args: []string{"restore", "--no-lock", snapshot, "--target=" + target}})
 	must(c.T, err)
 }
 
 // update brings the copy to a new backup, and compares it with a fresh restore of that.
-func (c *copied) update() staging.Transfer {
+func (c *copied) update() staging.TransferStats {
 	c.Helper()
 	snapshot := c.backUp()
 	c.restore(c.repo, snapshot, "fresh")
@@ -201,12 +201,12 @@ func TestOnlyChangesTravel(t *testing.T) {
 	must(t, os.WriteFile(c.live+"/table", large, 0o600))
 	shell(t, c.live, "mkdir -p a b still/below; touch still/1 still/below/2; echo linked >a/x; ln a/x b/x; echo same >same")
 	c.update()
-	if d := c.update(); d != (staging.Transfer{}) || c.listed != 4 {
+	if d := c.update(); d != (staging.TransferStats{}) || c.listed != 4 {
 		t.Errorf("nothing has changed, and the transfer is %+v after a listing of %d files", d, c.listed)
 	}
 
 	shell(t, c.live, "mv b c") // a/x shows no change, and has to be linked anew
-	if d := c.update(); d != (staging.Transfer{}) {
+	if d := c.update(); d != (staging.TransferStats{}) {
 		t.Errorf("after a rename: %+v", d)
 	}
 
@@ -228,25 +228,25 @@ func TestOnlyChangesTravel(t *testing.T) {
 
 func TestFilesBesideAStreamAreCopied(t *testing.T) {
 	c := newCopied(t)
-	shell(t, c.dir, "echo row >volume-a/_data/table; echo archive >"+StreamName)
-	stream, err := c.repo.Run(t.Context(), Access{MayAdd: true}, Command{Args: []string{"backup", StreamName}})
+	shell(t, c.dir, "echo row >volume-a/_data/table; echo archive >"+StreamFileName)
+	stream, err := c.repo.Run(t.Context(), Access{MayAdd: true}, Command{Args: []string{"backup", StreamFileName}})
 	must(t, err)
 	both, err := c.repo.Compose(t.Context(), &Composition{Folders: []Folder{
-		{Name: "volume-a", Snapshot: stream.Snapshots[0], Holds: StreamName}, {Name: "volume-a", Snapshot: c.backUp(), From: "volume-a", Holds: "_data"}}})
+		{Name: "volume-a", Snapshot: stream.Snapshots[0], RequiredEntry: StreamFileName}, {Name: "volume-a", Snapshot: c.backUp(), SnapshotDir: "volume-a", RequiredEntry: "_data"}}})
 	must(t, err)
-	alone, err := c.repo.Compose(t.Context(), &Composition{Folders: []Folder{{Name: "volume-a", Snapshot: stream.Snapshots[0], Holds: StreamName}}})
+	alone, err := c.repo.Compose(t.Context(), &Composition{Folders: []Folder{{Name: "volume-a", Snapshot: stream.Snapshots[0], RequiredEntry: StreamFileName}}})
 	must(t, err)
 	for snapshot, hasFiles := range map[string]bool{both.Snapshots[0]: true, alone.Snapshots[0]: false} {
 		tree, err := c.repo.Tree(t.Context(), snapshot, "volume-a")
 		must(t, err)
 		tree.HasStream = true
-		top, err := tree.Top(t.Context())
+		top, err := tree.RootEntryJSON(t.Context())
 		if must(t, err); (rawNode(top).fields().Name == "_data") != hasFiles || (top != nil) != hasFiles {
 			t.Errorf("the folder has files: %v, and its top is %s", hasFiles, top)
 		}
 	}
 	var archive strings.Builder
-	if must(t, c.repo.runResticDump(t.Context(), both.Snapshots[0], "/volume-a/"+StreamName, nil, &archive)); archive.String() != "archive\n" {
+	if must(t, c.repo.runResticDump(t.Context(), both.Snapshots[0], "/volume-a/"+StreamFileName, nil, &archive)); archive.String() != "archive\n" {
 		t.Errorf("the stream beside the files is %q", archive.String())
 	}
 }

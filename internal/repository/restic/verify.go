@@ -38,7 +38,7 @@ func (r Repository) verifyKeyAndConfig(ctx context.Context) error {
 	if err := t.loadMasterKey(ctx); err != nil {
 		return err
 	}
-	config, err := store.ReadAll(ctx, r.Store, r.Prefix+configFile, store.RecordLimit)
+	config, err := store.ReadAll(ctx, r.Store, r.Prefix+configFile, store.MaxRecordSize)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (r Repository) RunCheck(ctx context.Context, snapshots []string) error {
 	defer release()
 	check := func(hasNoCache bool) error {
 		command := Command{Args: []string{"check", "--no-lock", "--quiet"}, DisableCache: hasNoCache}
-		_, err := r.Run(ctx, Access{Snapshots: snapshots}, command)
+		_, err := r.Run(ctx, Access{VisibleSnapshots: snapshots}, command)
 		return err
 	}
 	if err = check(false); errors.As(err, new(*ExitError)) { // restic reports an unwritable cache as damage

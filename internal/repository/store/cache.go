@@ -46,9 +46,9 @@ type cachedListing struct {
 	invalidationCount int       // the number of invalidations that the cache had recorded when the request began
 }
 
-// Cached wraps a bucket's store in a cache that keeps copies of small objects in dir. It returns s itself if dir is ""
+// WithCache wraps a bucket's store in a cache that keeps copies of small objects in dir. It returns s itself if dir is ""
 // or if s is a Directory.
-func Cached(s Store, dir string) Store {
+func WithCache(s Store, dir string) Store {
 	if _, isDirectory := As[Directory](s); isDirectory || dir == "" {
 		return s
 	}
@@ -65,9 +65,9 @@ func withoutCache(s Store) Store {
 	return s
 }
 
-// Forget invalidates what s has cached for a key or a prefix, so that the next calls reach the storage. It does nothing
+// InvalidateCache invalidates what s has cached for a key or a prefix, so that the next calls reach the storage. It does nothing
 // if s has no cache.
-func Forget(s Store, prefix string) {
+func InvalidateCache(s Store, prefix string) {
 	c, ok := s.(*cachingStore)
 	if !ok {
 		return
@@ -86,11 +86,11 @@ func (c *cachingStore) forgetCachedObjects(prefix string) {
 	}
 }
 
-// Refresh reloads the cached listing of a prefix, to serve several later calls below that prefix. It ignores a failure,
+// RefreshCachedListing reloads the cached listing of a prefix, to serve several later calls below that prefix. It ignores a failure,
 // which those calls will report. It does nothing if s has no cache.
-func Refresh(ctx context.Context, s Store, prefix string) {
+func RefreshCachedListing(ctx context.Context, s Store, prefix string) {
 	if c, ok := s.(*cachingStore); ok {
-		Forget(c, prefix)
+		InvalidateCache(c, prefix)
 		_, _ = c.List(ctx, prefix)
 	}
 }
@@ -141,7 +141,7 @@ func (c *cachingStore) List(ctx context.Context, prefix string) (_ []Object, err
 	return slices.Clone(l.objects), nil
 }
 
-func (c *cachingStore) Names(ctx context.Context, prefix string) (_ []string, err error) {
+func (c *cachingStore) ListNames(ctx context.Context, prefix string) (_ []string, err error) {
 	l, found := c.findCachedListing(prefix)
 	if found {
 		firstSegment := func(o Object) string { return strings.Split(o.Key[len(prefix):], "/")[0] }
@@ -154,7 +154,7 @@ func (c *cachingStore) Names(ctx context.Context, prefix string) (_ []string, er
 	if found {
 		return slices.Clone(last.names), ctx.Err()
 	}
-	if l.names, err = c.Store.Names(ctx, prefix); err != nil {
+	if l.names, err = c.Store.ListNames(ctx, prefix); err != nil {
 		return nil, err
 	}
 	c.mu.Lock()
@@ -186,11 +186,11 @@ func (c *cachingStore) OpenRange(ctx context.Context, key string, offset, length
 	o, changes := c.objects[key], len(c.invalidatedPrefixes)
 	c.mu.Unlock()
 	if content, found := c.readCachedCopy(o); found {
-		return BytesRange(content, offset, length)
+		return OpenBytesRange(content, offset, length)
 	}
 	in, size, err := c.Store.OpenRange(ctx, key, offset, length)
 	if err != nil {
-		Forget(c, key) // the object may have been deleted since it was listed
+		InvalidateCache(c, key) // the object may have been deleted since it was listed
 		return nil, 0, err
 	}
 	isWhole := offset == 0 && length < 0
@@ -210,11 +210,11 @@ func (c *cachingStore) OpenRange(ctx context.Context, key string, offset, length
 	if !c.wasInvalidatedSince(key, changes) {
 		c.objects[key] = o
 	}
-	return BytesRange(content, 0, -1)
+	return OpenBytesRange(content, 0, -1)
 }
 
-// BytesRange implements Store.OpenRange for an object that is held in memory.
-func BytesRange(content []byte, offset, length int64) (io.ReadCloser, int64, error) {
+// OpenBytesRange implements Store.OpenRange for an object that is held in memory.
+func OpenBytesRange(content []byte, offset, length int64) (io.ReadCloser, int64, error) {
 	if length < 0 {
 		length = int64(len(content)) - offset
 	}
@@ -222,12 +222,12 @@ func BytesRange(content []byte, offset, length int64) (io.ReadCloser, int64, err
 }
 
 func (c *cachingStore) Remove(ctx context.Context, key string) error {
-	defer Forget(c, key)
+	defer InvalidateCache(c, key)
 	return c.Store.Remove(ctx, key)
 }
 
 func (c *cachingStore) CreateOnce(ctx context.Context, key string, data []byte) error {
-	defer Forget(c, key)
+	defer InvalidateCache(c, key)
 	return c.Store.CreateOnce(ctx, key, data)
 }
 
@@ -243,6 +243,6 @@ type cachedWriter struct {
 }
 
 func (w cachedWriter) Commit() error {
-	defer Forget(w.store, w.key)
+	defer InvalidateCache(w.store, w.key)
 	return w.Writer.Commit()
 }

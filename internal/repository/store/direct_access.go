@@ -6,8 +6,8 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
-// Shared is implemented by stores to which restic on a host can write directly, without going through requeen.
-type Shared interface {
+// DirectWritable is implemented by stores to which restic on a host can write directly, without going through requeen.
+type DirectWritable interface {
 	// ResticSettings returns the environment variables with which restic uses dir in the store as its repository:
 	// ResticRepository, the credentials, and optionally ResticOption.
 	ResticSettings(ctx context.Context, dir string) (map[string]string, error)
@@ -19,8 +19,8 @@ const (
 	ResticOption     = "RQ_RESTIC_OPTION" // a value for restic's --option flag, which must not be secret
 )
 
-// NotShared returns the error that explains why hosts can't write to a storage directly.
-func NotShared(reason string) error {
+// DirectWriteError returns the error that explains why hosts can't write to a storage directly.
+func DirectWriteError(reason string) error {
 	return repoerr.Plain("the hosts can't write to the repository directly: "+reason,
 		"remove direct = true from the backup block", nil)
 }

@@ -67,9 +67,9 @@ func (l logged) List(ctx context.Context, prefix string) ([]Object, error) {
 	return list, err
 }
 
-func (l logged) Names(ctx context.Context, prefix string) ([]string, error) {
+func (l logged) ListNames(ctx context.Context, prefix string) ([]string, error) {
 	call := l.begin("list names below", "/"+prefix)
-	list, err := l.Store.Names(ctx, prefix)
+	list, err := l.Store.ListNames(ctx, prefix)
 	call.End(err)
 	return list, err
 }
@@ -81,9 +81,9 @@ func (l logged) Remove(ctx context.Context, key string) error {
 	return err
 }
 
-func (l logged) Settle(ctx context.Context, prefix string) error {
+func (l logged) SyncDirectory(ctx context.Context, prefix string) error {
 	call := l.begin("make durable", prefix)
-	err := l.Store.Settle(ctx, prefix)
+	err := l.Store.SyncDirectory(ctx, prefix)
 	call.End(err)
 	return err
 }

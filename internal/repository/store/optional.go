@@ -18,10 +18,10 @@ type Directory interface {
 	FirstUse() (*state.FirstUse, error)
 	// MakeRoot creates the directory of a new repository, and reports whether it had to.
 	MakeRoot(ctx context.Context) (bool, error)
-	// TryStore checks that a file can be written where a cluster's backups would go. It leaves nothing behind.
-	TryStore(ctx context.Context, cluster string) error
-	// Room returns the size and the free space of the file system, or nil if they are unknown.
-	Room(ctx context.Context) *state.Room
+	// CheckWritable checks that a file can be written where a cluster's backups would go. It leaves nothing behind.
+	CheckWritable(ctx context.Context, cluster string) error
+	// DiskSpace returns the size and the free space of the file system, or nil if they are unknown.
+	DiskSpace(ctx context.Context) *state.Room
 }
 
 // Remote is implemented by stores behind a network link, which may fail temporarily.
@@ -31,17 +31,17 @@ type Remote interface {
 }
 
 // RootLister is implemented by stores that can't detect by themselves whether their root lies inside another
-// repository. They list their root so that CheckRoot can decide.
+// repository. They list their root so that CheckNotInsideRepository can decide.
 type RootLister interface {
-	// ListRootNames returns enough of the names in the store's root for layout.CheckTop to recognise a directory inside
+	// ListRootNames returns enough of the names in the store's root for layout.CheckIsRepositoryRoot to recognise a directory inside
 	// a repository.
 	ListRootNames(ctx context.Context) ([]string, error)
 }
 
-// PartSweeper is implemented by stores in which interrupted multipart uploads take up space without being listed.
-type PartSweeper interface {
-	// SweepParts aborts the unfinished uploads below prefix that isAbandoned selects, and returns their keys.
-	SweepParts(ctx context.Context, prefix string, isAbandoned func(key string, begun time.Time) bool) ([]string, error)
+// UploadSweeper is implemented by stores in which interrupted multipart uploads take up space without being listed.
+type UploadSweeper interface {
+	// AbortAbandonedUploads aborts the unfinished uploads below prefix that isAbandoned selects, and returns their keys.
+	AbortAbandonedUploads(ctx context.Context, prefix string, isAbandoned func(key string, begun time.Time) bool) ([]string, error)
 }
 
 // As returns s as the optional interface T, and reports whether the backend implements T. It looks through the wrappers
@@ -64,10 +64,10 @@ func withoutCacheAndRetries(s Store) Store {
 	return s
 }
 
-// CheckRoot returns an error if the root of s lies inside another repository. It is meant for a store in which the
+// CheckNotInsideRepository returns an error if the root of s lies inside another repository. It is meant for a store in which the
 // cluster has no objects yet. A root that can't be listed passes, because the credentials may be limited to the
 // cluster's prefix.
-func CheckRoot(ctx context.Context, s Store, redactedURL string) error {
+func CheckNotInsideRepository(ctx context.Context, s Store, redactedURL string) error {
 	top, ok := As[RootLister](s)
 	if !ok {
 		return nil
@@ -76,47 +76,47 @@ func CheckRoot(ctx context.Context, s Store, redactedURL string) error {
 	if err != nil {
 		return ctx.Err()
 	}
-	return layout.CheckTop(redactedURL, names)
+	return layout.CheckIsRepositoryRoot(redactedURL, names)
 }
 
 // ProbeKey returns the key of the temporary object with which a storage is tested. The key lies below the cluster's
 // prefix, because the credentials may be limited to that prefix.
 func ProbeKey(cluster string) string { return cluster + "/" + layout.ProbeName }
 
-// DropProbe removes the test object at ProbeKey, even if ctx is cancelled. It ignores errors.
-func DropProbe(ctx context.Context, s Store, cluster string) {
+// RemoveProbeObject removes the test object at ProbeKey, even if ctx is cancelled. It ignores errors.
+func RemoveProbeObject(ctx context.Context, s Store, cluster string) {
 	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
 	_ = s.Remove(ctx, ProbeKey(cluster))
 }
 
-// Checker is implemented by stores whose server may verify uploads against a checksum.
-type Checker interface {
-	// ChecksUploads reports whether the server has rejected a wrong checksum since the store was opened. The first call
+// ChecksumVerifier is implemented by stores whose server may verify uploads against a checksum.
+type ChecksumVerifier interface {
+	// VerifiesChecksums reports whether the server has rejected a wrong checksum since the store was opened. The first call
 	// tests this by uploading an object to probeKey.
-	ChecksUploads(ctx context.Context, probeKey string) bool
-	// PutChecked stores an object together with the kind of checksum that the server verifies. It does not retry.
-	PutChecked(ctx context.Context, key string, content []byte, sum [sha256.Size]byte) error
+	VerifiesChecksums(ctx context.Context, probeKey string) bool
+	// PutWithChecksum stores an object together with the kind of checksum that the server verifies. It does not retry.
+	PutWithChecksum(ctx context.Context, key string, content []byte, sum [sha256.Size]byte) error
 }
 
-// PutChecked stores an object with a checksum in a store whose ChecksUploads has returned true. If it succeeds, the
+// PutWithChecksum stores an object with a checksum in a store whose VerifiesChecksums has returned true. If it succeeds, the
 // server holds exactly these bytes.
-func PutChecked(ctx context.Context, s Store, key string, content []byte, sum [sha256.Size]byte) error {
-	defer Forget(s, key)
-	c, _ := As[Checker](s)
+func PutWithChecksum(ctx context.Context, s Store, key string, content []byte, sum [sha256.Size]byte) error {
+	defer InvalidateCache(s, key)
+	c, _ := As[ChecksumVerifier](s)
 	l, _ := withoutCacheAndRetries(s).(logged)
 	call := l.begin("store", fmt.Sprintf("%s, %d bytes, with a checksum", key, len(content)))
-	err := c.PutChecked(ctx, key, content, sum)
+	err := c.PutWithChecksum(ctx, key, content, sum)
 	call.End(err)
 	return err
 }
 
-// Signer is implemented by stores that can issue signed URLs, which give temporary read access to one object without
+// URLSigner is implemented by stores that can issue signed URLs, which give temporary read access to one object without
 // the store's credentials.
-type Signer interface {
+type URLSigner interface {
 	// SignedLink returns a URL from which an object can be downloaded until life has passed, or errors.ErrUnsupported.
 	SignedLink(ctx context.Context, key string, life time.Duration) (string, error)
-	// LinkAuthorities returns the additional CA certificates that the store trusts, in PEM format, or nil if there are
+	// TrustedCAs returns the additional CA certificates that the store trusts, in PEM format, or nil if there are
 	// none.
-	LinkAuthorities(ctx context.Context) ([]byte, error)
+	TrustedCAs(ctx context.Context) ([]byte, error)
 }

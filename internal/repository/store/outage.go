@@ -38,8 +38,8 @@ type Outage struct {
 	cause          error     // the reason for the current outage; nil while there is none
 }
 
-// Around wraps s in a store that retries its calls during an outage. It returns s itself if o is nil.
-func (o *Outage) Around(s Store) Store {
+// Wrap wraps s in a store that retries its calls during an outage. It returns s itself if o is nil.
+func (o *Outage) Wrap(s Store) Store {
 	if o == nil {
 		return s
 	}
@@ -165,8 +165,8 @@ func (w retryingStore) List(ctx context.Context, prefix string) (list []Object, 
 	return list, err
 }
 
-func (w retryingStore) Names(ctx context.Context, prefix string) (names []string, err error) {
-	err = w.outage.retryDuringOutage(ctx, true, func() error { names, err = w.Store.Names(ctx, prefix); return err })
+func (w retryingStore) ListNames(ctx context.Context, prefix string) (names []string, err error) {
+	err = w.outage.retryDuringOutage(ctx, true, func() error { names, err = w.Store.ListNames(ctx, prefix); return err })
 	return names, err
 }
 
@@ -174,8 +174,8 @@ func (w retryingStore) Remove(ctx context.Context, key string) error {
 	return w.outage.retryDuringOutage(ctx, true, func() error { return w.Store.Remove(ctx, key) })
 }
 
-func (w retryingStore) Settle(ctx context.Context, prefix string) error {
-	return w.outage.retryDuringOutage(ctx, false, func() error { return w.Store.Settle(ctx, prefix) })
+func (w retryingStore) SyncDirectory(ctx context.Context, prefix string) error {
+	return w.outage.retryDuringOutage(ctx, false, func() error { return w.Store.SyncDirectory(ctx, prefix) })
 }
 
 func (w retryingStore) CreateOnce(ctx context.Context, key string, data []byte) error {

@@ -2,9 +2,9 @@ package store
 
 import "context"
 
-// Server is implemented by stores that are reached over SSH. It lets requeen give a schedule's host the same login that
+// SSHServer is implemented by stores that are reached over SSH. It lets requeen give a schedule's host the same login that
 // this machine uses.
-type Server interface {
+type SSHServer interface {
 	// Login returns the address, user and host key with which this machine logs in to the server.
 	Login(ctx context.Context) (Login, error)
 	// HasKey reports whether the user's authorized_keys contains an ed25519 public key, given as "type base64". If the

@@ -31,15 +31,15 @@ type Store interface {
 	// List returns the objects whose keys begin with prefix, sorted by key. The prefix must end in "/". A prefix that
 	// does not exist has no objects. A prefix that can't be read completely causes an error.
 	List(ctx context.Context, prefix string) ([]Object, error)
-	// Names returns the names of the objects and directories directly below prefix, or below the root for "".
-	Names(ctx context.Context, prefix string) ([]string, error)
+	// ListNames returns the names of the objects and directories directly below prefix, or below the root for "".
+	ListNames(ctx context.Context, prefix string) ([]string, error)
 	// Remove deletes an object, and succeeds if the object does not exist. A storage that permanently refuses to delete
 	// or replace objects returns ErrDeclined.
 	Remove(ctx context.Context, key string) error
-	// Settle makes prefix and the directory entries below it durable, as fsync does for a directory.
-	Settle(ctx context.Context, prefix string) error
-	// Tidy removes the directory at prefix if the directory is empty.
-	Tidy(ctx context.Context, prefix string) error
+	// SyncDirectory makes prefix and the directory entries below it durable, as fsync does for a directory.
+	SyncDirectory(ctx context.Context, prefix string) error
+	// RemoveEmptyDirectory removes the directory at prefix if the directory is empty.
+	RemoveEmptyDirectory(ctx context.Context, prefix string) error
 	// CreateOnce atomically and durably creates a small object, or returns fs.ErrExist if the key exists. It is
 	// exclusive across processes and machines. An existing object with identical content counts as created by this
 	// call, whose reply may have been lost. So callers that compete for a key must each write unique content.
@@ -54,15 +54,15 @@ type Opener func(Options) Store
 type Options struct {
 	// URL is the repository's URL, which package repourl has validated.
 	URL *url.URL
-	// Shown is the URL without credentials, for use in messages.
-	Shown string
-	// Seen is the directory in which this machine records the file:// repositories that it has used, so that an
+	// RedactedURL is the URL without credentials, for use in messages.
+	RedactedURL string
+	// SeenRepositoriesDir is the directory in which this machine records the file:// repositories that it has used, so that an
 	// unmounted disk is not mistaken for a new repository. Nothing is recorded if it is "".
-	Seen string
+	SeenRepositoriesDir string
 	// NoNewBackups is set if no backup will be stored. The only remedy for an unmounted disk is then to mount it.
 	NoNewBackups bool
-	// Patient makes listings retry for half a minute while the server is busy.
-	Patient bool
+	// RetryBusyListings makes listings retry for half a minute while the server is busy.
+	RetryBusyListings bool
 }
 
 // ErrDeclined marks a change that a storage refuses permanently, for example because the credentials may only add
@@ -72,13 +72,13 @@ var ErrDeclined = errors.New("the storage declines the change")
 // ErrProtected is the ErrDeclined for an object that is under a retention policy or a legal hold.
 var ErrProtected = fmt.Errorf("%w: the object is protected", ErrDeclined)
 
-// RequestsAtOnce is the number of small objects that are read concurrently. Each read takes a round trip, and a
+// MaxConcurrentReads is the number of small objects that are read concurrently. Each read takes a round trip, and a
 // repository may hold thousands of them.
-const RequestsAtOnce = 8
+const MaxConcurrentReads = 8
 
-// RecordLimit is the maximum number of bytes that are read from a small metadata object: a lock, a note, a pin or the
+// MaxRecordSize is the maximum number of bytes that are read from a small metadata object: a lock, a note, a pin or the
 // repository's marker.
-const RecordLimit = 64 << 10
+const MaxRecordSize = 64 << 10
 
 // Writer writes a new object. The caller must finish with exactly one call of Commit or Cancel. A failed Commit may
 // still have taken effect if only its reply was lost, so a caller that was creating a new key must then remove it.
@@ -93,8 +93,8 @@ type Object struct {
 	Key      string
 	Size     int64
 	Modified time.Time
-	// Kept is the time until which the storage forbids removing the object. It is zero if the listing omits it.
-	Kept time.Time
+	// RetainedUntil is the time until which the storage forbids removing the object. It is zero if the listing omits it.
+	RetainedUntil time.Time
 	// MD5 is the hexadecimal digest of the object's content, or "" if the listing omits it.
 	MD5 string
 }
@@ -151,14 +151,14 @@ func WriteAll(ctx context.Context, s Store, key string, data []byte) error {
 	return w.Commit()
 }
 
-// Estimate returns the expected size of an object in bytes, or 0 if the size is unknown. It may be slow.
-type Estimate func(context.Context) int64
+// SizeEstimator returns the expected size of an object in bytes, or 0 if the size is unknown. It may be slow.
+type SizeEstimator func(context.Context) int64
 
 type estimateKey struct{}
 
-// WithEstimate returns a context that carries the size estimate for one object that is about to be created. If ctx
+// WithSizeEstimate returns a context that carries the size estimate for one object that is about to be created. If ctx
 // already has an estimate, that estimate is kept.
-func WithEstimate(ctx context.Context, e Estimate) context.Context {
+func WithSizeEstimate(ctx context.Context, e SizeEstimator) context.Context {
 	if ctx.Value(estimateKey{}) != nil {
 		return ctx
 	}
@@ -168,17 +168,17 @@ func WithEstimate(ctx context.Context, e Estimate) context.Context {
 // WithSize returns a context that carries the exact size of an object that is about to be created. If ctx already has
 // an estimate, that estimate is kept.
 func WithSize(ctx context.Context, size int64) context.Context {
-	return WithEstimate(ctx, func(context.Context) int64 { return size })
+	return WithSizeEstimate(ctx, func(context.Context) int64 { return size })
 }
 
 // ExpectedSize evaluates the size estimate that ctx carries, or returns 0 if ctx has none. It may be slow.
 func ExpectedSize(ctx context.Context) int64 {
-	if e, known := ctx.Value(estimateKey{}).(Estimate); known {
+	if e, known := ctx.Value(estimateKey{}).(SizeEstimator); known {
 		return e(ctx)
 	}
 	return 0
 }
 
-// LockRemedy is the advice for the user when a storage can't hold a lock because it lacks conditional writes.
-const LockRemedy = "once a manager answers, the cluster's lock is used instead; " +
+// NoConditionalWritesRemedy is the advice for the user when a storage can't hold a lock because it lacks conditional writes.
+const NoConditionalWritesRemedy = "once a manager answers, the cluster's lock is used instead; " +
 	"otherwise move the repository to storage with conditional writes"

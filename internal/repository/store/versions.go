@@ -6,12 +6,12 @@ import "context"
 // the version was created.
 type Version struct {
 	Object
-	ID         string
-	IsDeletion bool
+	ID             string
+	IsDeleteMarker bool
 }
 
-// Unversioned is the version ID of an object that was stored while versioning was off in its bucket.
-const Unversioned = "null"
+// NullVersionID is the version ID of an object that was stored while versioning was off in its bucket.
+const NullVersionID = "null"
 
 // Versioned is implemented by stores that may keep old versions of deleted or overwritten objects.
 type Versioned interface {

@@ -120,7 +120,7 @@ func plain(r io.Reader) (tar *bufio.Reader, closeAll func(), err error) {
 }
 
 func formatOf(head []byte) *format {
-	return lists.Pointer(formats, func(f *format) bool { return bytes.HasPrefix(head, []byte(f.magic)) })
+	return lists.FindPointer(formats, func(f *format) bool { return bytes.HasPrefix(head, []byte(f.magic)) })
 }
 
 func otherThing(head []byte) error {

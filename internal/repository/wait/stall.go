@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// WhileItMoves returns a context that is cancelled when a transfer stalls, that is, when the progress counter moved has
+// CancelWhenStalled returns a context that is cancelled when a transfer stalls, that is, when the progress counter moved has
 // not changed for limit. It polls the counter every second until the caller calls end.
-func WhileItMoves(ctx context.Context, limit time.Duration, moved func() int64) (call context.Context, end func()) {
+func CancelWhenStalled(ctx context.Context, limit time.Duration, moved func() int64) (call context.Context, end func()) {
 	call, cancel := context.WithCancelCause(ctx)
 	last, since := moved(), time.Now()
 	over := make(chan struct{})

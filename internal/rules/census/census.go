@@ -48,8 +48,8 @@ func (c Census) Add(b *state.Backup, now time.Time) {
 	}
 }
 
-// Lost returns the vanished backups, the oldest first.
-func (c Census) Lost() (lost []state.Absence) {
+// VanishedBackups returns the vanished backups, the oldest first.
+func (c Census) VanishedBackups() (lost []state.Absence) {
 	for _, id := range slices.Sorted(maps.Keys(c.Backups)) {
 		if e := c.Backups[id]; e.IsLost {
 			lost = append(lost, state.Absence{ID: id, Cause: state.AbsenceLost, SeenAt: e.SeenAt})
@@ -58,9 +58,9 @@ func (c Census) Lost() (lost []state.Absence) {
 	return lost
 }
 
-// Next returns the history updated with a new listing of the repository. The first census of the result describes that
+// WithListing returns the history updated with a new listing of the repository. The first census of the result describes that
 // listing, and marks the backups that have vanished without explanation as lost.
-func (h History) Next(r *state.Repository, rules Rules, now time.Time) History {
+func (h History) WithListing(r *state.Repository, rules Rules, now time.Time) History {
 	last, others := h.splitOffMatchingCensus(r)
 	next, missing := Census{Backups: map[string]Entry{}, Rules: rules}, map[string]Entry{}
 	maps.Copy(missing, last.Backups)

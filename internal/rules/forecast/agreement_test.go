@@ -131,19 +131,19 @@ func (d *draw) compare(cfg *schema.Config, sum *tally) {
 	for _, a := range st.Swarm.Applications {
 		before[a.Name] = d.running(a.Name)
 	}
-	world := forecast.Observed(cluster.Join(cfg, st))
+	world := forecast.NewObservedWorld(cluster.Join(cfg, st))
 	var suffering []forecast.Result
 	isLoss := d.sometimes(4)
 	if isLoss {
 		lost := lists.Set([]string{d.anyWorker().ID, d.anyWorker().ID})
 		d.note("lost: %v", lost)
-		suffering = world.Lose(lost, true)
+		suffering = world.SimulateNodeFailure(lost, true)
 		for _, id := range lost {
 			d.kill(id)
 		}
 	} else {
 		changes := d.changes()
-		world.Follow(lists.Map(changes, func(c change) document.Step { return c.step }))
+		world.SimulateSteps(lists.Map(changes, func(c change) document.Step { return c.step }))
 		for _, c := range changes {
 			if c.make(); d.sometimes(2) {
 				d.settle()
@@ -171,7 +171,7 @@ func (d *draw) compare(cfg *schema.Config, sum *tally) {
 }
 
 func (sum *tally) add(r *forecast.Result, running int) {
-	if !r.IsChanged {
+	if !r.IsCausedByChanges {
 		return
 	}
 	sum.changed++
@@ -196,8 +196,8 @@ func (d *draw) restartStuck(results []forecast.Result, before map[string]map[str
 	later := st.ObservedAt.Add(time.Minute)
 	for _, f := range watch.Judge(st, expected, later) {
 		r := lists.Find(results, func(r forecast.Result) bool { return r.Name == f.Name })
-		isAwaited := r.IsChanged && len(r.After) > 0 && r.Outcome != document.NoNode && !r.Service.IsJob() && !r.Service.IsHalfUpdated()
-		if watch.NeedsForce(st, f) || isAwaited && watch.NeedsRestart(f.Name, later) {
+		isAwaited := r.IsCausedByChanges && len(r.After) > 0 && r.Outcome != document.NoNode && !r.Service.IsJob() && !r.Service.IsHalfUpdated()
+		if watch.NeedsForcedUpdate(st, f) || isAwaited && watch.NeedsRestart(f.Name, later) {
 			d.note("forced: %s", f.Name)
 			d.updateService(f.Name, func(s *api.ServiceSpec) { s.Task.ForceUpdate++ })
 		}
@@ -207,7 +207,7 @@ func (d *draw) restartStuck(results []forecast.Result, before map[string]map[str
 
 // disagreement returns how the tasks that run differ from a forecast, "" if they don't.
 func disagreement(a *state.Application, r *forecast.Result, before, after map[string]string) string {
-	if !r.IsChanged {
+	if !r.IsCausedByChanges {
 		if !reflect.DeepEqual(before, after) && a.Update != string(swarm.UpdateStateUpdating) { // an update goes on by itself
 			return "it is not untouched"
 		}

@@ -32,11 +32,11 @@ func (w *World) backupToRestore(p dataLocation, home *Node) *cluster.BackupCopy 
 		readOn = ""
 	}
 	newest := cmp.Or(w.newestBackupOf(p, readOn), w.backupFromPreviousHome(p, home))
-	if newest == nil || !home.isLost || !newest.Held.IsSuspect() {
+	if newest == nil || !home.isLost || !newest.Data.IsSuspect() {
 		return newest
 	}
 	isGood := func(d *state.BackupData) bool {
-		return !d.IsSuspect() && !d.IsLeftBehind && d.ID() == newest.Held.ID()
+		return !d.IsSuspect() && !d.IsLeftBehind && d.ID() == newest.Data.ID()
 	}
 	return cmp.Or(w.cluster.History.NewestCopy(p.sourceID(), isGood), newest)
 }
@@ -47,7 +47,7 @@ func (w *World) backupMadeWhileMisplaced(p dataLocation) *cluster.BackupCopy {
 	if !w.isRecovery() {
 		return nil
 	}
-	if c := w.newestBackupOf(p, ""); c != nil && c.Held.AwayOn != "" {
+	if c := w.newestBackupOf(p, ""); c != nil && c.Data.AwayOn != "" {
 		return c
 	}
 	return nil
@@ -82,11 +82,11 @@ func (w *World) adoptNameFromBackup(n *Node) {
 // hostHasBackedUpData reports whether a node's host has the backed-up data: either the backup was read on that machine,
 // or the data has been restored to it since the backup.
 func hostHasBackedUpData(c *cluster.BackupCopy, n *cluster.Node) bool {
-	if c.Held.Machine != "" && c.Held.Machine == state.MachineMark(n.Host.MachineID) {
+	if c.Data.Machine != "" && c.Data.Machine == state.MachineMark(n.Host.MachineID) {
 		return true
 	}
 	// The ID of a restore begins with its time.
 	since := c.Backup.TakenAt.UTC().Truncate(time.Second).Format(state.IDTime)
 	isRestored := func(r state.HostRestore) bool { return r.Phase == state.RestoreDone && r.ID >= since }
-	return slices.ContainsFunc(n.RestoresOf(c.Held.ID()), isRestored)
+	return slices.ContainsFunc(n.RestoresOf(c.Data.ID()), isRestored)
 }

@@ -20,7 +20,7 @@ type capacityUser struct {
 // schedulingRequirements returns the requirements that the scheduler's filters check for a new task of the service.
 func (s *service) schedulingRequirements() *placement.Task {
 	if s.cachedRequirements == nil {
-		s.cachedRequirements = placement.TaskOf(s.Application)
+		s.cachedRequirements = placement.NewTask(s.Application)
 	}
 	return s.cachedRequirements
 }
@@ -28,7 +28,7 @@ func (s *service) schedulingRequirements() *placement.Task {
 // filterProperties returns the properties of the node that the scheduler's filters check.
 func (n *Node) filterProperties() *placement.Node {
 	if n.cachedFilterProperties == nil {
-		n.cachedFilterProperties = placement.NodeOf(n.Description)
+		n.cachedFilterProperties = placement.NewNode(n.Description)
 	}
 	return n.cachedFilterProperties
 }
@@ -136,21 +136,21 @@ func (s *service) certainLoadOn(n *Node) (load placement.Load) {
 // rejectingFilter returns the scheduler filter that is certain to reject node n for a task of the service, or nil if
 // none is.
 func (s *service) rejectingFilter(n *Node) placement.Refusal {
-	if r := s.schedulingRequirements().Unsuited(n.filterProperties()); r != nil || !s.schedulingRequirements().Competes() {
+	if r := s.schedulingRequirements().CheckPlatformAndPlugins(n.filterProperties()); r != nil || !s.schedulingRequirements().CompetesForCapacity() {
 		return r
 	}
-	return s.schedulingRequirements().Crowded(n.filterProperties(), s.certainLoadOn(n))
+	return s.schedulingRequirements().CheckCapacity(n.filterProperties(), s.certainLoadOn(n))
 }
 
 // maxTasksThatFit returns how many of the given tasks fit on their candidate nodes if the scheduler places them before
 // all other rescheduled tasks.
 func (s *service) maxTasksThatFit(tasks []*task) (count int) {
-	if !s.schedulingRequirements().Competes() {
+	if !s.schedulingRequirements().CompetesForCapacity() {
 		return len(tasks)
 	}
 	for _, n := range candidateNodesOf(tasks) {
 		load := s.certainLoadOn(n)
-		for ; count < len(tasks) && s.schedulingRequirements().Crowded(n.filterProperties(), load) == nil; count++ {
+		for ; count < len(tasks) && s.schedulingRequirements().CheckCapacity(n.filterProperties(), load) == nil; count++ {
 			load = load.Plus(capacityUser{s, tasks[0]}.loadFor(s))
 		}
 	}
@@ -163,7 +163,7 @@ func (s *service) minTasksThatFit(tasks []*task, nodes []*Node) (count int) {
 	if len(nodes) == 0 {
 		return 0
 	}
-	if !s.schedulingRequirements().Competes() {
+	if !s.schedulingRequirements().CompetesForCapacity() {
 		return len(tasks)
 	}
 	rivals := s.competingTasks(nodes)
@@ -186,7 +186,7 @@ func (s *service) minTasksThatFit(tasks []*task, nodes []*Node) (count int) {
 // competingTasks returns the rescheduled tasks of other services that may use capacity which this service needs on the
 // given nodes.
 func (s *service) competingTasks(nodes []*Node) (list []capacityUser) {
-	measures := s.schedulingRequirements().Measures()
+	measures := s.schedulingRequirements().ResourceUsageFuncs()
 	for _, o := range s.world.servicesUsingCapacity {
 		for _, t := range o.allTasks() {
 			if o == s || !t.isRescheduled || !slices.ContainsFunc(nodes, func(n *Node) bool { return t.candidateNodes[n] }) {
@@ -209,11 +209,11 @@ func (s *service) minCompetitorsToFill(n *Node, rivals []capacityUser) int {
 	onNode := lists.Filter(rivals, func(h capacityUser) bool { return h.task.candidateNodes[n] })
 	loads := lists.Map(onNode, func(h capacityUser) placement.Load { return h.loadFor(s) })
 	fewest, sure := len(rivals)+1, s.certainLoadOn(n)
-	for _, measure := range s.schedulingRequirements().Measures() {
+	for _, measure := range s.schedulingRequirements().ResourceUsageFuncs() {
 		slices.SortStableFunc(loads, func(a, b placement.Load) int { return cmp.Compare(measure(b), measure(a)) })
 		load := sure
 		for i := range min(len(loads), fewest) {
-			if load = load.Plus(loads[i]); s.schedulingRequirements().Crowded(n.filterProperties(), load) != nil {
+			if load = load.Plus(loads[i]); s.schedulingRequirements().CheckCapacity(n.filterProperties(), load) != nil {
 				fewest = i + 1
 				break
 			}

@@ -28,7 +28,7 @@ func (p dataLocation) sourceID() string { return p.kind + "." + state.SourceName
 // locationFromSourceID returns the location that a source ID such as "volume.pg" refers to.
 func locationFromSourceID(id string) dataLocation {
 	kind, name, _ := strings.Cut(id, ".")
-	return dataLocation{kind: kind, nameOrPath: state.SourceSubject(name)}
+	return dataLocation{kind: kind, nameOrPath: state.SourceVolumeOrPath(name)}
 }
 
 func (p dataLocation) source() *cluster.Source {
@@ -46,7 +46,7 @@ func (p dataLocation) isWithin(kind, subject string) bool {
 	if p.nameOrPath == subject {
 		return true
 	}
-	return kind == state.DataDirectory && subject != "" && state.Within(p.nameOrPath, subject)
+	return kind == state.DataDirectory && subject != "" && state.IsPathWithin(p.nameOrPath, subject)
 }
 
 // taskData records which volumes and directories hold a task's data, and on which node they are.
@@ -103,7 +103,7 @@ func (s *service) dataOf(t *task) *taskData {
 			break
 		}
 		if c := s.world.newestBackupOf(p, ""); c != nil {
-			home = s.world.findOrAddFormerNode(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID})
+			home = s.world.findOrAddFormerNode(state.BackupNode{Name: c.Data.Node, NodeID: c.Data.NodeID})
 		}
 	}
 	if home == nil {
@@ -135,7 +135,7 @@ func (s *service) constrainedNode() *Node {
 func (s *service) dataLocations(slot int, n *Node) (list []dataLocation) {
 	for _, m := range s.Mounts {
 		p := dataLocation{kind: m.Kind(),
-			nameOrPath: state.FillTask(m.Source, state.PlannedTask{Slot: slot, NodeID: n.ID}, n.Hostname)}
+			nameOrPath: state.ExpandTaskTemplate(m.Source, state.PlannedTask{Slot: slot, NodeID: n.ID}, n.Hostname)}
 		isSpared := s.world.isRecovery() && s.world.needsNoRestore(m)
 		if !cluster.MayHoldData(m) || isSpared || state.IsTemplate(p.nameOrPath) {
 			continue
@@ -160,22 +160,22 @@ func (s *service) containerBoundLocations(n *Node) (list []dataLocation) {
 	}
 	c := s.world.cluster
 	for _, source := range c.Sources.Inventory().Sources {
-		target, isOwn := strings.CutPrefix(source.Owner, s.Name+":")
+		target, isOwn := strings.CutPrefix(source.AnonymousVolumeOwner, s.Name+":")
 		if !isOwn || source.Node != n.Name || c.Durability.IsDisposable(source.ID()) {
 			continue
 		}
 		p := dataLocation{state.DataVolume, state.ServiceVolume{Service: s.Name, Target: target}.String(), true}
 		held := s.world.newestBackupOf(p, n.ID)
 		db := c.Workloads.AnonymousDatabaseOf(s.Name)
-		hasFiles := held != nil && held.Held.Lasting != nil && held.Held.Lasting.Files > 0
+		hasFiles := held != nil && held.Data.Lasting != nil && held.Data.Lasting.Files > 0
 		holdsDatabase := db != nil && db.Volume == source.Subject
-		if (hasFiles || holdsDatabase) && !source.Labelled && !s.isExcludedFromBackups(p, n) {
+		if (hasFiles || holdsDatabase) && !source.IsExcludedByLabel && !s.isExcludedFromBackups(p, n) {
 			list = append(list, p)
 		}
 	}
 	isOwnDatabase := func(db state.Database) bool { return db.Name == s.Name }
 	if slices.ContainsFunc(c.Sources.DatabasesInNoSource(), isOwnDatabase) && len(list) == 0 {
-		list = append(list, dataLocation{state.DatabasePart, s.Name, true})
+		list = append(list, dataLocation{state.DatabaseIDKind, s.Name, true})
 	}
 	return list
 }
@@ -185,7 +185,7 @@ func (w *World) mayBeOnLocalDisk(p dataLocation, n *Node) bool {
 	storage := n.observedStorage()
 	if storage == nil {
 		c := w.newestBackupOf(p, "")
-		return c == nil || !c.Held.Shared
+		return c == nil || !c.Data.Shared
 	}
 	return cluster.IsOnOwnDisk(storage, p.source())
 }
@@ -221,7 +221,7 @@ func (w *World) hasDataFrom(n *Node, p dataLocation, home *Node) bool {
 		return true
 	case slices.ContainsFunc(w.restoreSteps, restoresOnNode):
 		return true
-	case !home.isLost, d.Content(p.source()).IsVacant():
+	case !home.isLost, d.Content(p.source()).IsMissingOrEmpty():
 		return false
 	case w.cluster.Membership.RejoinedAs(home.ID) == d:
 		return true
@@ -233,9 +233,9 @@ func (w *World) hasDataFrom(n *Node, p dataLocation, home *Node) bool {
 	return w.Successor(home) == d && (!d.Fresh() || d.Content(p.source()) == cluster.ContentData)
 }
 
-// Predecessors maps declared nodes to the undeclared nodes that they replace and that are still running. Undeclared
+// RunningPredecessors maps declared nodes to the undeclared nodes that they replace and that are still running. Undeclared
 // nodes without a successor are listed under the nil key.
-func (w *World) Predecessors() map[*cluster.Node][]*Node {
+func (w *World) RunningPredecessors() map[*cluster.Node][]*Node {
 	predecessors := map[*cluster.Node][]*Node{}
 	for _, old := range w.nodes {
 		if old.Declared == nil && !old.isLost {
@@ -247,9 +247,9 @@ func (w *World) Predecessors() map[*cluster.Node][]*Node {
 	return predecessors
 }
 
-// Holdings returns the source IDs of the data that a node held before the simulated changes, except for disposable
+// DataHeldBy returns the source IDs of the data that a node held before the simulated changes, except for disposable
 // data.
-func (w *World) Holdings(n *Node) (ids []string) {
+func (w *World) DataHeldBy(n *Node) (ids []string) {
 	for _, s := range w.services {
 		for _, t := range s.tasks {
 			if d := s.dataOf(t); d.homeNode == n {
@@ -341,7 +341,7 @@ func (s *service) mayPullMissingImage(n *Node) bool {
 // has the image without having pulled or pushed it. mayBeLocal is true if that can't be determined, because
 // containerd's image store gives every image a digest.
 func (s *service) imageOrigin() (isLocal, mayBeLocal bool) {
-	if s.Image == "" || state.IsPinned(s.Image) || s.world.cluster.Observed.Registries[s.Image].Has == state.Present {
+	if s.Image == "" || state.IsPinnedImage(s.Image) || s.world.cluster.Observed.Registries[s.Image].Has == state.Present {
 		return false, false
 	}
 	isLocal = strings.HasPrefix(s.Image, "localhost/")

@@ -15,17 +15,17 @@ import (
 // faultRepairOrder lists the faults of data directories in the order in which they have to be repaired. For example,
 // nothing can be restored to a share that is not mounted.
 var faultRepairOrder = []state.DirectoryFault{state.DirectoryNotMounted, state.DirectoryMountedLate, state.DirectoryRemoved,
-	state.DirectoryReplaced, state.DirectoryRecreated, state.DirectoryUnlisted, state.DirectoryMountsUnknown}
+	state.DirectoryReplaced, state.DirectoryRecreated, state.DirectoryUnverified, state.DirectoryMountsUnknown}
 
 // findDirectoryFault returns a finding for a service that runs on the right nodes, but whose directories there do not
 // hold its data, for example because a share is not mounted. isWrong is false if no directory has such a fault.
-func (s *service) findDirectoryFault() (stray health.Stray, isWrong bool) {
+func (s *service) findDirectoryFault() (stray health.MisplacedService, isWrong bool) {
 	c := s.world.cluster
 	for _, fault := range faultRepairOrder {
 		var nodes []string
 		var baselines []lostSourceBackup
 		for _, h := range s.dataHomes() {
-			for _, d := range lists.Filter(h.Faulty, func(d state.HomeDirectory) bool { return d.Fault == fault }) {
+			for _, d := range lists.Filter(h.FaultyDirectories, func(d state.HomeDirectory) bool { return d.Fault == fault }) {
 				stray.Data = lists.AppendNew(stray.Data, h.ID)
 				nodes = lists.AppendNew(nodes, d.Node)
 				baselines = append(baselines, lostSourceBackup{h.ID, c.History.BaselineCopy(h.ID, c.Membership.Node(d.Node))})
@@ -34,7 +34,7 @@ func (s *service) findDirectoryFault() (stray health.Stray, isWrong bool) {
 		if len(nodes) == 0 {
 			continue
 		}
-		stray.Fault, stray.Text = fault, cluster.FaultText(fault, words.Some(stray.Data), words.Some(nodes))+"."
+		stray.Fault, stray.Text = fault, cluster.DescribeDirectoryFault(fault, words.Some(stray.Data), words.Some(nodes))+"."
 		restart := health.RestartCommand(c.Observed.Swarm, s.Name)
 		switch fault {
 		case state.DirectoryNotMounted:
@@ -47,7 +47,7 @@ func (s *service) findDirectoryFault() (stray health.Stray, isWrong bool) {
 		case state.DirectoryMountsUnknown:
 			stray.Remedy = fmt.Sprintf("If df hangs on %s, repair that disk or share. Otherwise reduce the host's load. "+
 				"The next run checks again: requeen apply", words.Some(nodes))
-		case state.DirectoryUnlisted:
+		case state.DirectoryUnverified:
 			stray.Remedy = "Check the host's disk and load, and try again: requeen apply"
 		case state.DirectoryRecreated:
 			stray.Remedy = "No restore can bring the files back. If you have your own copy, put it into the volume first."
@@ -66,7 +66,7 @@ func (s *service) dataMountedAfterStart(nodes []string) (ids []string) {
 		return d.Fault == state.DirectoryMountedLate && slices.Contains(nodes, d.Node)
 	}
 	for _, h := range s.dataHomes() {
-		if slices.ContainsFunc(h.Faulty, isLate) {
+		if slices.ContainsFunc(h.FaultyDirectories, isLate) {
 			ids = append(ids, h.ID)
 		}
 	}
@@ -89,11 +89,11 @@ func restoreRemedy(baselines []lostSourceBackup) string {
 	backup := baselines[0].copy.Backup
 	var parts []string
 	for _, b := range lists.Filter(baselines, func(b lostSourceBackup) bool { return b.copy.Backup.ID == backup.ID }) {
-		isInner := b.copy.Held.Found && state.SourceSubject(b.copy.Held.Name) != locationFromSourceID(b.sourceID).nameOrPath
+		isInner := b.copy.Data.Found && state.SourceVolumeOrPath(b.copy.Data.Name) != locationFromSourceID(b.sourceID).nameOrPath
 		if isInner {
 			parts = lists.AppendNew(parts, b.sourceID)
 		} else {
-			parts = lists.AppendNew(parts, b.copy.Held.ID())
+			parts = lists.AppendNew(parts, b.copy.Data.ID())
 		}
 	}
 	remedy := "To restore the data, which sets any newer files aside: requeen "
@@ -108,10 +108,10 @@ func restoreRemedy(baselines []lostSourceBackup) string {
 // which means that somebody has moved the data manually.
 func (r *Result) isMovedByHand() bool {
 	isCopied := func(id string) bool {
-		return r.service.world.cluster.History.IsCopiedByHand(id, r.Homes[0].Declared, r.Strays[0].Declared)
+		return r.service.world.cluster.History.IsCopiedByHand(id, r.HomeNodes[0].Declared, r.NodesWithoutData[0].Declared)
 	}
-	isAway := slices.ContainsFunc(r.service.dataHomes(), func(h cluster.Home) bool { return len(h.Away) > 0 })
-	if len(r.Homes) != 1 || len(r.Strays) != 1 || r.Homes[0].isLost {
+	isAway := slices.ContainsFunc(r.service.dataHomes(), func(h cluster.Home) bool { return len(h.MisplacedHosts) > 0 })
+	if len(r.HomeNodes) != 1 || len(r.NodesWithoutData) != 1 || r.HomeNodes[0].isLost {
 		return false
 	}
 	return isAway && lists.Count(r.Data, isCopied) == len(r.Data)

@@ -10,15 +10,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Expected returns what the health check compares the observed services with: the declared nodes, the nodes that hold
+// HealthExpectations returns what the health check compares the observed services with: the declared nodes, the nodes that hold
 // each service's data, and the services that run without their data. It is derived from the configuration, the backups
 // and the swarm's state record.
-func Expected(c *cluster.Cluster) health.Expected {
+func HealthExpectations(c *cluster.Cluster) health.Expected {
 	expected := health.Expected{
-		Nodes:  map[string]health.Node{},
-		Strays: map[string]health.Stray{},
-		Homes:  map[string][]*state.SwarmNode{},
-		Data:   map[string][]string{},
+		Nodes:     map[string]health.Node{},
+		Misplaced: map[string]health.MisplacedService{},
+		Homes:     map[string][]*state.SwarmNode{},
+		Data:      map[string][]string{},
 	}
 	swarm := c.Observed.Swarm
 	if swarm == nil {
@@ -30,10 +30,10 @@ func Expected(c *cluster.Cluster) health.Expected {
 	if swarm.Lock.Alive(c.Observed.ObservedAt) {
 		expected.ActiveRun = swarm.Lock.Run
 	}
-	expected.Joining = map[string]string{}
+	expected.ReplacementHosts = map[string]string{}
 	for _, n := range lists.Filter(c.Membership.Nodes, (*cluster.Node).Fresh) {
 		for _, old := range c.Membership.OldEntries(n) {
-			expected.Joining[old.ID] = n.Declared.Name
+			expected.ReplacementHosts[old.ID] = n.Declared.Name
 		}
 	}
 	for _, n := range c.Membership.Nodes {
@@ -50,19 +50,19 @@ func Expected(c *cluster.Cluster) health.Expected {
 			}
 		}
 	}
-	for _, s := range Observed(c).services {
+	for _, s := range NewObservedWorld(c).services {
 		r := Result{Service: s.Application, service: s}
 		hasOtherCopy := r.detectMisplacement()
-		isAtHome := !slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool { return len(h.Away) > 0 })
+		isAtHome := !slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool { return len(h.MisplacedHosts) > 0 })
 		switch stray, isWrong := s.findDirectoryFault(); {
 		case isWrong && isAtHome && hasOtherCopy: // One approval accepts both problems, so the finding names both.
 			stray.Text, stray.Copies = stray.Text+" The service "+r.Text, r.describeDataCopies()
-			expected.Strays[s.Name] = stray
+			expected.Misplaced[s.Name] = stray
 		case hasOtherCopy:
 			if isWrong {
 				r.Text += " It also " + stray.Text
 			}
-			expected.Strays[s.Name] = health.Stray{
+			expected.Misplaced[s.Name] = health.MisplacedService{
 				Text:          r.Text,
 				Copies:        r.describeDataCopies(),
 				Remedy:        strings.Join(r.remedies, "\n"),
@@ -70,7 +70,7 @@ func Expected(c *cluster.Cluster) health.Expected {
 				IsMovedByHand: r.isMovedByHand(),
 			}
 		case isWrong:
-			expected.Strays[s.Name] = stray
+			expected.Misplaced[s.Name] = stray
 		}
 	}
 	return expected

@@ -14,13 +14,13 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Definitions looks up the definition of the named service in a backup. It returns nil if the definition is not known.
-type Definitions func(backup, name string) *state.Application
+// ServiceDefinitionLookup looks up the definition of the named service in a backup. It returns nil if the definition is not known.
+type ServiceDefinitionLookup func(backup, name string) *state.Application
 
-// Ending returns the plan's forecasts, extended by the problems that the health check at the end of a recovery or
+// ForecastsAfterHealthCheck returns the plan's forecasts, extended by the problems that the health check at the end of a recovery or
 // restore will find. It builds the swarm that the steps lead to, and runs that check on it. This reveals problems that
 // Results can't, such as a restored service that fits no node, or two conflicting copies of its data.
-func (w *World) Ending(p *document.Plan, definitionIn Definitions) []document.Forecast {
+func (w *World) ForecastsAfterHealthCheck(p *document.Plan, definitionIn ServiceDefinitionLookup) []document.Forecast {
 	list, homes := slices.Clone(p.Applications), w.recordedHomes(p)
 	for i, f := range list {
 		isHome := func(node string) bool { return hasHomeOn(homes, f.Name, node) }
@@ -56,7 +56,7 @@ func (w *World) Ending(p *document.Plan, definitionIn Definitions) []document.Fo
 			}
 		}
 	}
-	return Sorted(slices.DeleteFunc(list, func(f document.Forecast) bool { return f.Outcome == "" }))
+	return SortByOutcome(slices.DeleteFunc(list, func(f document.Forecast) bool { return f.Outcome == "" }))
 }
 
 // addFinalProblem returns the forecast, extended by the problem that its service has after the plan, if it has one.
@@ -90,7 +90,7 @@ type finalServiceState struct {
 
 // finalStateOf returns the predicted state of the forecast's service after the plan. It returns nil if the forecast
 // already reports a problem, or if there is nothing to check, as for a container or a global service.
-func (w *World) finalStateOf(f document.Forecast, p *document.Plan, definitionIn Definitions) *finalServiceState {
+func (w *World) finalStateOf(f document.Forecast, p *document.Plan, definitionIn ServiceDefinitionLookup) *finalServiceState {
 	s := w.serviceByName(f.Name)
 	if s == nil || f.Container || f.Outcome.IsTrouble() || f.Outcome == document.Stops {
 		return nil
@@ -109,7 +109,7 @@ func (w *World) finalStateOf(f document.Forecast, p *document.Plan, definitionIn
 
 // finalStateFromBackup returns the predicted state of a service whose definition the plan restores from a backup. It
 // returns nil if that definition is not known, or is not that of a replicated service which should run.
-func (w *World) finalStateFromBackup(s *service, p *document.Plan, definitionIn Definitions) *finalServiceState {
+func (w *World) finalStateFromBackup(s *service, p *document.Plan, definitionIn ServiceDefinitionLookup) *finalServiceState {
 	var e *finalServiceState
 	var home state.Home
 	for _, step := range p.Steps {
@@ -166,7 +166,7 @@ func (w *World) waitsForNodeDrainedInBackup(name string) bool {
 	if s == nil || !w.isRecovery() {
 		return false
 	}
-	n := s.forecastResult().Keeper
+	n := s.forecastResult().NodeWithAllData
 	return n != nil && !n.Down() && n.Declared != nil && n.Declared.Declared.Availability == schema.AvailabilityActive
 }
 
@@ -214,7 +214,7 @@ func (w *World) missingDataAfterPlan(
 		recoveredAt = p.PlannedAt
 	}
 	after := w.cluster.WithExpectedSwarm(&swarm, newIDs, recoveredAt)
-	found, strays := Expected(after).Strays, map[string]missingData{}
+	found, strays := HealthExpectations(after).Misplaced, map[string]missingData{}
 	for name, e := range ends {
 		// The observation does not include the data that the plan restores.
 		s := &service{Application: &e.service, world: w}

@@ -45,7 +45,7 @@ func (s *service) homeBeforeRestore() (home *Node) {
 		return nil
 	}
 	for _, h := range s.world.cluster.Homes.All().OfService(s.Name) {
-		if len(h.Hosts) != 1 || len(h.Away) > 0 {
+		if len(h.Hosts) != 1 || len(h.MisplacedHosts) > 0 {
 			return nil
 		}
 		// The restored swarm does not know the ID of a host that has joined since the backup.
@@ -66,7 +66,7 @@ func (s *service) homeBeforeRestore() (home *Node) {
 func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
 	for _, p := range s.dataLocations(t.slot, &Node{}) {
 		if c := s.world.backupMadeWhileMisplaced(p); c != nil {
-			return s.world.findOrAddFormerNode(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID}), true
+			return s.world.findOrAddFormerNode(state.BackupNode{Name: c.Data.Node, NodeID: c.Data.NodeID}), true
 		}
 		h := s.dataHomes().Of(s.Name, p.sourceID())
 		if h == nil || h.IsShare() {
@@ -74,8 +74,8 @@ func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
 		}
 		if slices.ContainsFunc(h.Hosts, func(host state.HomeHost) bool { return host.NodeID == "" }) {
 			// The data was restored on a host that has not joined yet. That host replaces the node that was backed up.
-			if c := s.world.newestBackupOf(p, ""); c != nil && len(h.Hosts) == 1 && c.Held.Node == h.Hosts[0].Name {
-				return s.world.findOrAddFormerNode(state.BackupNode{Name: c.Held.Node, NodeID: c.Held.NodeID}), true
+			if c := s.world.newestBackupOf(p, ""); c != nil && len(h.Hosts) == 1 && c.Data.Node == h.Hosts[0].Name {
+				return s.world.findOrAddFormerNode(state.BackupNode{Name: c.Data.Node, NodeID: c.Data.NodeID}), true
 			}
 			continue
 		}
@@ -98,7 +98,7 @@ func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
 func (r *Result) detectMisplacement() bool {
 	s, w := r.service, r.service.world
 	for _, h := range s.dataHomes() {
-		stays := lists.Filter(w.nodesOfHosts(h.Away), func(n *Node) bool { return slices.Contains(s.currentNodes(), n) })
+		stays := lists.Filter(w.nodesOfHosts(h.MisplacedHosts), func(n *Node) bool { return slices.Contains(s.currentNodes(), n) })
 		if len(stays) == 0 {
 			continue
 		}
@@ -111,20 +111,20 @@ func (r *Result) detectMisplacement() bool {
 			home := w.findOrAddFormerNode(state.BackupNode{Name: host.Name, NodeID: nodeID, Hostname: host.Hostname})
 			r.addAffectedData([]*task{{cachedData: &taskData{home, []dataLocation{locationFromSourceID(h.ID)}}}})
 		}
-		r.Strays = lists.AppendNew(r.Strays, stays...)
+		r.NodesWithoutData = lists.AppendNew(r.NodesWithoutData, stays...)
 	}
-	if len(r.Homes) == 0 {
-		r.Strays = nil
+	if len(r.HomeNodes) == 0 {
+		r.NodesWithoutData = nil
 		return r.detectWritesOnOtherNodes()
 	}
-	r.Outcome, r.IsChanged, r.Keeper = document.WithoutData, false, nil
-	r.Text = fmt.Sprintf("runs on %s without %s.", words.Some(nodeNames(r.Strays)), r.describeDataLocation())
+	r.Outcome, r.IsCausedByChanges, r.NodeWithAllData = document.WithoutData, false, nil
+	r.Text = fmt.Sprintf("runs on %s without %s.", words.Some(nodeNames(r.NodesWithoutData)), r.describeDataLocation())
 	if s.IsRefused() && !s.Ran() {
-		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.", words.Some(nodeNames(r.Strays)), r.describeDataLocation())
+		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.", words.Some(nodeNames(r.NodesWithoutData)), r.describeDataLocation())
 	}
 	if r.isMovedByHand() {
 		r.Text = fmt.Sprintf("runs on %s with a copy of %s, whose home is %s.",
-			r.Strays[0].Name, words.Some(r.Data), r.Homes[0].Name)
+			r.NodesWithoutData[0].Name, words.Some(r.Data), r.HomeNodes[0].Name)
 	}
 	if left := s.otherHostsWithWrites(); len(left) > 0 {
 		r.Text += " It has also written on " + words.Some(left) + "."
@@ -137,7 +137,7 @@ func (r *Result) detectMisplacement() bool {
 // the node with its current data.
 func (s *service) otherHostsWithWrites() (hosts []string) {
 	for _, h := range s.dataHomes() {
-		for _, c := range h.Left {
+		for _, c := range h.ConflictingCopies {
 			hosts = lists.AppendNew(hosts, c.Host.Name)
 		}
 	}
@@ -148,7 +148,7 @@ func (s *service) otherHostsWithWrites() (hosts []string) {
 // node with the data is lost, Remedy has all of them, because waiting for that node may not help.
 func (r *Result) setRemedies(remedies ...string) {
 	r.remedies = remedies
-	if !r.Homes[0].isLost {
+	if !r.HomeNodes[0].isLost {
 		remedies = remedies[:min(1, len(remedies))]
 	}
 	r.Remedy = strings.Join(remedies, ". ")
@@ -159,25 +159,25 @@ func (r *Result) setRemedies(remedies ...string) {
 // result with that problem and its remedies.
 func (r *Result) detectWritesOnOtherNodes() bool {
 	s, w := r.service, r.service.world
-	homes := lists.Filter(s.dataHomes(), func(h cluster.Home) bool { return len(h.Left) > 0 && len(h.Away) == 0 })
+	homes := lists.Filter(s.dataHomes(), func(h cluster.Home) bool { return len(h.ConflictingCopies) > 0 && len(h.MisplacedHosts) == 0 })
 	for _, h := range homes {
 		isHome := func(n *Node) bool { return h.IsShare() || slices.Contains(w.nodesOfHosts(h.Hosts), n) }
 		if here := lists.Filter(s.originalNodes(), isHome); len(here) > 0 {
 			r.Data = append(r.Data, h.ID)
-			r.Strays = lists.AppendNew(r.Strays, here...)
-			r.Homes = lists.AppendNew(r.Homes, w.nodesOfHosts(h.LeftHosts())...)
+			r.NodesWithoutData = lists.AppendNew(r.NodesWithoutData, here...)
+			r.HomeNodes = lists.AppendNew(r.HomeNodes, w.nodesOfHosts(h.ConflictingHosts())...)
 		}
 	}
-	if len(r.Homes) == 0 {
-		r.Data, r.Strays = nil, nil
+	if len(r.HomeNodes) == 0 {
+		r.Data, r.NodesWithoutData = nil, nil
 		return false
 	}
-	st, others := w.cluster.Observed, words.Some(nodeNames(r.Homes))
-	r.Outcome, r.IsChanged, r.HasData = document.WithoutData, false, true
+	st, others := w.cluster.Observed, words.Some(nodeNames(r.HomeNodes))
+	r.Outcome, r.IsCausedByChanges, r.HasData = document.WithoutData, false, true
 	r.Text = fmt.Sprintf("is back on %s, without the writes to %s that it has made on %s.",
-		r.Strays[0].Name, words.Some(r.Data), others)
+		r.NodesWithoutData[0].Name, words.Some(r.Data), others)
 	if lists.Count(homes, cluster.Home.MayBeMirrored) == len(homes) {
-		r.Text = cluster.MirrorText(words.Some(r.Data), others) + "."
+		r.Text = cluster.DescribeUnexplainedWrites(words.Some(r.Data), others) + "."
 		r.setRemedies("If another program, such as rsync, copies these files, run the approval command below once. " +
 			"Later copies then raise no alarm. Otherwise save what you need from " + others + " first.")
 		return true
@@ -190,8 +190,8 @@ func (r *Result) detectWritesOnOtherNodes() bool {
 		// A constraint to one node would separate the other replicas from their data.
 		return true
 	}
-	r.setRemedies(health.WayToStay(st, s.Application, &r.Strays[0].SwarmNode, "on "+others),
-		health.WayToOtherCopy(st, s.Application, &r.Homes[0].SwarmNode, r.Homes[0].Name))
+	r.setRemedies(health.PinToDataNodeRemedy(st, s.Application, &r.NodesWithoutData[0].SwarmNode, "on "+others),
+		health.UseOtherCopyRemedy(st, s.Application, &r.HomeNodes[0].SwarmNode, r.HomeNodes[0].Name))
 	return true
 }
 
@@ -204,7 +204,7 @@ func (r *Result) describeDataCopies() string {
 		if len(r.Data) > 1 { // One of the sources may be empty while another is not.
 			subject += " of " + id
 		}
-		for _, n := range slices.Concat(r.Homes, r.Strays) {
+		for _, n := range slices.Concat(r.HomeNodes, r.NodesWithoutData) {
 			c := n.observedStorage().Copy(id)
 			if isMeasured := c != nil && (c.IsEmpty || !c.ChangedAt.IsZero()); isMeasured && !n.isLost {
 				each = append(each, subject+" on "+n.Name+" "+c.Words()+".")
@@ -218,21 +218,21 @@ func (r *Result) describeDataCopies() string {
 // first.
 func (r *Result) misplacementRemedies() (remedies []string) {
 	s, c := r.service, r.service.world.cluster
-	home, here := r.Homes[0], words.Some(nodeNames(r.Strays))
+	home, here := r.HomeNodes[0], words.Some(nodeNames(r.NodesWithoutData))
 	mayBeThere := func(id string) bool { return home.Declared == nil || !home.Declared.HasNoCopy(id) }
 	canBeBrought := !slices.ContainsFunc(r.Data, func(id string) bool {
 		isFoundSource := func(d *cluster.Source) bool { return d.Found && d.ID() == id }
 		return c.Homes.MisplacedOn(id) == nil || !slices.ContainsFunc(c.Sources.All, isFoundSource)
 	})
 	homeNodeIDs := lists.Set(lists.Map(s.homeVolumes(), func(v state.NodeVolume) string { return v.Node }))
-	hasOneHome := len(homeNodeIDs) == 1 || len(s.tasks) == 1 && len(r.Homes) == 1
+	hasOneHome := len(homeNodeIDs) == 1 || len(s.tasks) == 1 && len(r.HomeNodes) == 1
 	isAtHomeToo := slices.Contains(s.originalNodes(), home)
 	wouldLeaveOtherData := len(s.tasks) == 1 && slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool {
-		return len(h.Away) == 0 && len(h.StartOn) == 1 && h.StartOn[0].NodeID == r.Strays[0].ID
+		return len(h.MisplacedHosts) == 0 && len(h.StartHosts) == 1 && h.StartHosts[0].NodeID == r.NodesWithoutData[0].ID
 	})
 	isTemplate := func(m state.DataMount) bool { return state.IsTemplate(m.Source) }
 	switch {
-	case slices.ContainsFunc(r.Homes, (*Node).IsLost), len(r.Homes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
+	case slices.ContainsFunc(r.HomeNodes, (*Node).IsLost), len(r.HomeNodes) == 1 && !slices.ContainsFunc(r.Data, mayBeThere):
 		mayBootLate := home.isLost && home.Declared != nil && s.world.Successor(home) == nil && !home.Declared.Fresh()
 		if mayBootLate {
 			remedies = append(remedies, fmt.Sprintf("If %s is only slow to start, wait for it, "+
@@ -242,17 +242,17 @@ func (r *Result) misplacementRemedies() (remedies []string) {
 		if r.Backup != "" {
 			remedies = append(remedies, fmt.Sprintf(
 				"To restore the data on the node where the service runs now: requeen plan -restore=%s -only=%s",
-				r.Backup, words.Argument(strings.Join(r.Copies, ","))))
+				r.Backup, words.Argument(strings.Join(r.SourceIDsInBackup, ","))))
 		}
 		return remedies
 	case wouldLeaveOtherData && canBeBrought:
 		return []string{r.moveDataRemedy()}
 	case isAtHomeToo && hasOneHome && !slices.ContainsFunc(s.Mounts, isTemplate):
-		return []string{health.WayToOneReplica(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
+		return []string{health.KeepOneReplicaRemedy(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
 	case !hasOneHome:
-		return []string{health.WayToHomes(c.Observed, s.Application, s.homeVolumes())}
+		return []string{health.ReturnReplicasToDataRemedy(c.Observed, s.Application, s.homeVolumes())}
 	}
-	remedies = []string{health.WayBack(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
+	remedies = []string{health.ReturnToDataRemedy(c.Observed, s.Application, &home.SwarmNode, "on "+here)}
 	if home.Declared != nil && home.Declared.Declared.Availability == schema.AvailabilityDrain {
 		remedies[0] = fmt.Sprintf(`%s is drained: first write availability = "active" into its node block, and apply. `,
 			home.Name) + remedies[0]
@@ -266,17 +266,17 @@ func (r *Result) misplacementRemedies() (remedies []string) {
 // moveDataRemedy returns the remedy that copies a misplaced service's data to the node where the service now runs. It
 // recommends the restore only if a backup has the last writes on the home node. Otherwise it recommends a backup first.
 func (r *Result) moveDataRemedy() string {
-	w, home := r.service.world, r.Homes[0]
+	w, home := r.service.world, r.HomeNodes[0]
 	isBackedUp := func(id string) bool {
 		c := w.newestBackupOf(locationFromSourceID(id), home.ID)
-		if c == nil || c.Backup.ID != r.Backup || c.Held.AwayOn == "" {
+		if c == nil || c.Backup.ID != r.Backup || c.Data.AwayOn == "" {
 			return false
 		}
 		// The service had already left when the backup was made, so only a measured later write counts against it.
 		measured := home.observedStorage().Copy(id)
 		return measured == nil || !measured.ChangedAt.After(c.Backup.TakenAt)
 	}
-	bring := "To bring its data to " + words.Some(nodeNames(r.Strays))
+	bring := "To bring its data to " + words.Some(nodeNames(r.NodesWithoutData))
 	if lists.Count(r.Data, isBackedUp) < len(r.Data) {
 		return bring + ", back the data up first. That run prints the restore command: requeen apply -backup"
 	}
@@ -305,8 +305,8 @@ func (r *Result) setIdleOutcome() {
 			}
 		}
 	}
-	if len(r.Homes) > 0 {
-		r.Outcome, r.IsChanged, r.IsLeftBehind, r.Keeper = document.NoNode, true, true, nil
+	if len(r.HomeNodes) > 0 {
+		r.Outcome, r.IsCausedByChanges, r.LeavesDataBehind, r.NodeWithAllData = document.NoNode, true, true, nil
 		r.Text = fmt.Sprintf("is not running now, and would start without %s.", r.describeDataLocation())
 	}
 }
@@ -317,15 +317,15 @@ func (s *service) permanentlyLosesNode(n *Node) bool {
 	if n.isLost {
 		return false
 	}
-	didFit := len(placement.Unfulfilled(s.world.cluster.Membership.EntryByID(n.ID), s.userConstraints)) == 0
+	didFit := len(placement.UnsatisfiedConstraints(s.world.cluster.Membership.EntryByID(n.ID), s.userConstraints)) == 0
 	if n.isGone {
 		return !s.world.hasRejoined(n)
 	}
 	return didFit && len(s.unsatisfiedConstraints(n)) > 0
 }
 
-// Untied is a service that Swarm may start on a node without its data, because no constraint prevents that.
-type Untied struct {
+// UntiedService is a service that Swarm may start on a node without its data, because no constraint prevents that.
+type UntiedService struct {
 	Service string
 	// Data lists the source IDs of the service's data.
 	Data []string
@@ -335,23 +335,23 @@ type Untied struct {
 
 // UntiedServices returns the replicated services that still run with their data, but that Swarm could move to a node
 // without it.
-func (w *World) UntiedServices() (list []Untied) {
+func (w *World) UntiedServices() (list []UntiedService) {
 	for _, s := range w.services {
 		if s.Finished {
 			continue
 		}
-		u := Untied{Service: s.Name}
+		u := UntiedService{Service: s.Name}
 		for _, h := range lists.Filter(s.dataHomes(), func(h cluster.Home) bool { return !h.IsShare() }) {
 			u.Data = append(u.Data, h.ID)
 			u.Homes = lists.AppendNew(u.Homes, w.nodesOfHosts(h.Hosts)...)
 		}
-		isAway := slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool { return len(h.Away)+len(h.Left) > 0 })
+		isAway := slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool { return len(h.MisplacedHosts)+len(h.ConflictingCopies) > 0 })
 		isOtherTaker := func(n *Node) bool {
 			if slices.Contains(u.Homes, n) || n.isLost || len(s.unsatisfiedConstraints(n)) > 0 ||
 				slices.ContainsFunc(s.userConstraints, n.cannotEvaluate) {
 				return false
 			}
-			return s.schedulingRequirements().Unsuited(n.filterProperties()) == nil &&
+			return s.schedulingRequirements().CheckPlatformAndPlugins(n.filterProperties()) == nil &&
 				!strings.HasPrefix(s.missingPrerequisite(n), "/")
 		}
 		if len(u.Homes) == 0 || s.Mode != state.ModeReplicated || s.tiedTo != "" {
@@ -366,6 +366,6 @@ func (w *World) UntiedServices() (list []Untied) {
 
 // hasFilesIn reports whether the node was observed to have files in the volume or directory with the given source ID.
 func (n *Node) hasFilesIn(id string) bool {
-	return n.observedStorage() != nil && n.Declared.Content(cluster.PlaceNamed(id)) == cluster.ContentData &&
+	return n.observedStorage() != nil && n.Declared.Content(cluster.SourceFromID(id)) == cluster.ContentData &&
 		!n.Declared.HasNoCopy(id)
 }

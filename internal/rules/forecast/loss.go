@@ -9,9 +9,9 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Lose simulates that the nodes with the given IDs fail at the same time, and returns the results for the affected
+// SimulateNodeFailure simulates that the nodes with the given IDs fail at the same time, and returns the results for the affected
 // services and containers. If hasQuorum is false, the swarm starts no new tasks.
-func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
+func (w *World) SimulateNodeFailure(ids []string, hasQuorum bool) (list []Result) {
 	w.skipsForcedUpdates = true
 	isLostNow := func(n *Node) bool { return slices.Contains(ids, n.ID) }
 	for _, n := range w.nodes {
@@ -27,13 +27,13 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 	}
 	for _, s := range lists.Filter(w.services, func(s *service) bool { return s.isRestarted && !s.isIdle }) {
 		r := s.forecastResult()
-		r.Strays = lists.Filter(r.Strays, s.mayHavePrerequisites)
+		r.NodesWithoutData = lists.Filter(r.NodesWithoutData, s.mayHavePrerequisites)
 		switch runs := slices.ContainsFunc(s.simulatedTasks(), func(t state.PlannedTask) bool { return t.Running }); {
 		case r.Outcome == document.MayNotRun:
 			r.Text = r.describeReplicaCount() + "."
 		case !runs, s.IsJob() && r.Outcome == document.Stops, r.Replicas != nil && r.Replicas.Most == 0:
 			r.Outcome, r.After, r.Text = document.NoNode, nil, "stops."
-		case r.Outcome == document.WithoutData && len(r.Strays) > 0:
+		case r.Outcome == document.WithoutData && len(r.NodesWithoutData) > 0:
 			r.describeStartWithoutData()
 		case r.Outcome == document.NoNode && r.Replicas != nil:
 			r.Outcome, r.Text = document.Stops, r.describeReplicaCount()+"."
@@ -48,7 +48,7 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 	for _, s := range lists.Filter(w.services, func(s *service) bool { return !s.isRestarted && len(s.currentNodes()) == 0 }) {
 		r := s.forecastResult()
 		isDown := r.Outcome == document.Waits || r.Outcome == document.NoNode
-		if isDown && slices.ContainsFunc(r.Homes, isLostNow) {
+		if isDown && slices.ContainsFunc(r.HomeNodes, isLostNow) {
 			r.Outcome, r.Text = document.Waits, "stays down."
 			list = append(list, r)
 		}
@@ -63,18 +63,18 @@ func (w *World) Lose(ids []string, hasQuorum bool) (list []Result) {
 // describeStartWithoutData sets Text and OldCopies to show whether the service starts empty or with outdated files on
 // the nodes that lack its current data.
 func (r *Result) describeStartWithoutData() {
-	r.OldCopies = nodeNames(lists.Filter(r.Strays, func(n *Node) bool { return slices.ContainsFunc(r.Data, n.hasFilesIn) }))
+	r.OldCopies = nodeNames(lists.Filter(r.NodesWithoutData, func(n *Node) bool { return slices.ContainsFunc(r.Data, n.hasFilesIn) }))
 	how := "empty"
-	if len(r.OldCopies) == len(r.Strays) {
+	if len(r.OldCopies) == len(r.NodesWithoutData) {
 		how = "on old data"
 	} else if len(r.OldCopies) > 0 {
 		how = "empty or on old data"
 	}
-	r.Text = "starts " + how + " on " + formatAlternatives(nodeNames(r.Strays)) + "."
+	r.Text = "starts " + how + " on " + formatAlternatives(nodeNames(r.NodesWithoutData)) + "."
 }
 
-// Swarm returns one possible observation of the swarm after the changes that were simulated so far.
-func (w *World) Swarm() *state.Swarm {
+// SimulatedSwarm returns one possible observation of the swarm after the changes that were simulated so far.
+func (w *World) SimulatedSwarm() *state.Swarm {
 	swarm := *w.cluster.Observed.Swarm
 	swarm.Nodes, swarm.Lock = nil, nil
 	for _, n := range lists.Filter(w.nodes, func(n *Node) bool { return !n.isGone }) {

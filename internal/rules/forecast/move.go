@@ -13,10 +13,10 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Move returns the forecasts for the services and containers that the cut-over of a move affects. arriving lists the
+// ForCutOver returns the forecasts for the services and containers that the cut-over of a move affects. arriving lists the
 // observed hosts that are to join the swarm.
-func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []document.Forecast) {
-	w, successors := Observed(c), m.Successors()
+func ForCutOver(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []document.Forecast) {
+	w, successors := NewObservedWorld(c), m.Successors()
 	add := func(f document.Forecast, isUser func(*cluster.Source) bool) {
 		f.Outcome = document.Moves
 		f.After = lists.Set(lists.Map(f.Before, func(name string) string { return cmp.Or(successors[name], name) }))
@@ -59,9 +59,9 @@ func Move(c *cluster.Cluster, m *state.Move, arriving []state.Host) (list []docu
 	if len(m.Applications) == 0 && !m.Whole {
 		w.skipsForcedUpdates = true
 		w.replaceNodes(m.Nodes, arriving)
-		list = append(list, lists.Map(w.Changes(), func(r Result) document.Forecast { return r.Forecast })...)
+		list = append(list, lists.Map(w.AffectedServices(), func(r Result) document.Forecast { return r.Forecast })...)
 	}
-	return Sorted(list)
+	return SortByOutcome(list)
 }
 
 // replaceNodes simulates that new hosts replace the moved nodes. A new node inherits the old node's labels unless it
@@ -71,7 +71,7 @@ func (w *World) replaceNodes(moved []state.MovedNode, arriving []state.Host) {
 	var arrived, leaving []*Node
 	for _, m := range moved {
 		old := w.nodesByID[m.ID]
-		declared := lists.Pointer(w.cluster.Declared.Incoming, func(n *schema.Node) bool { return n.Name == m.To })
+		declared := lists.FindPointer(w.cluster.Declared.Incoming, func(n *schema.Node) bool { return n.Name == m.To })
 		if old == nil || declared == nil {
 			continue
 		}

@@ -20,45 +20,45 @@ type Result struct {
 	// Forecast is the part that a plan shows. Its Outcome is "" if the service is unaffected.
 	document.Forecast
 	Service *state.Application
-	// IsChanged is set if the simulated changes cause the outcome, and unset for a problem that existed before.
-	IsChanged bool
+	// IsCausedByChanges is set if the simulated changes cause the outcome, and unset for a problem that existed before.
+	IsCausedByChanges bool
 	// Step is the ID of the plan step that causes the outcome, or 0 if no step does.
 	Step int
-	// Homes lists the nodes that hold the data which the service lacks or waits for.
-	Homes []*Node
-	// Strays lists the nodes on which the service may start without its data.
-	Strays []*Node
-	// Keeper is a node that has all of the service's data after the changes, and to which the service can be
+	// HomeNodes lists the nodes that hold the data which the service lacks or waits for.
+	HomeNodes []*Node
+	// NodesWithoutData lists the nodes on which the service may start without its data.
+	NodesWithoutData []*Node
+	// NodeWithAllData is a node that has all of the service's data after the changes, and to which the service can be
 	// constrained. It is nil if there is no such node.
-	Keeper *Node
+	NodeWithAllData *Node
 	// Backup is the ID of the newest backup that has the affected data, or "" if no backup has it.
 	Backup string
-	// Copies lists the source IDs under which the backup stores the affected data.
-	Copies []string
+	// SourceIDsInBackup lists the source IDs under which the backup stores the affected data.
+	SourceIDsInBackup []string
 	// HasData is set if a service with a problem has data to lose, even if Data is empty because the node with that
 	// data is not known.
 	HasData bool
-	// IsLeftBehind is set if the changes permanently take the service from a running node that holds its data, and
+	// LeavesDataBehind is set if the changes permanently take the service from a running node that holds its data, and
 	// no other node gets that data.
-	IsLeftBehind bool
-	// IsVolatile is set if some of the affected data is deleted together with the service's container.
-	IsVolatile bool
+	LeavesDataBehind bool
+	// HasContainerBoundData is set if some of the affected data is deleted together with the service's container.
+	HasContainerBoundData bool
 	// LosesWrites is set if the changes may end a task whose writes exist only in its container.
 	LosesWrites bool
-	// Tie identifies the node to which requeen constrains the service after the changes, or is "" for none.
-	Tie state.Home
+	// TiedTo identifies the node to which requeen constrains the service after the changes, or is "" for none.
+	TiedTo state.Home
 
 	service *service
 	// remedies lists all remedies for a service that runs without its data.
 	remedies []string
 }
 
-// Unfulfilled returns the service's own placement constraints that node n does not satisfy.
-func (r Result) Unfulfilled(n *Node) []string { return r.service.unsatisfiedConstraints(n) }
+// UnsatisfiedConstraints returns the service's own placement constraints that node n does not satisfy.
+func (r Result) UnsatisfiedConstraints(n *Node) []string { return r.service.unsatisfiedConstraints(n) }
 
-// Takes returns the names to write into a node's takes attribute in order to move the service. That is the service's
+// NamesForTakes returns the names to write into a node's takes attribute in order to move the service. That is the service's
 // own name or, if other services share its data, the application names of all those services.
-func (r Result) Takes() []string {
+func (r Result) NamesForTakes() []string {
 	s := r.service
 	sharers := lists.Filter(s.world.services, func(o *service) bool {
 		return o != s && slices.ContainsFunc(s.tasks, func(t *task) bool {
@@ -76,11 +76,11 @@ func (r Result) Takes() []string {
 // IsRestored reports whether a step restores any of the service's data.
 func (r Result) IsRestored() bool { return len(r.service.ownRestoreSteps()) > 0 }
 
-// IsGivenUp reports whether the service's data can't be recovered: no backup has it, and every node that held it is
+// IsDataUnrecoverable reports whether the service's data can't be recovered: no backup has it, and every node that held it is
 // lost and has a successor in the configuration.
-func (r Result) IsGivenUp() bool {
+func (r Result) IsDataUnrecoverable() bool {
 	mayReturn := func(n *Node) bool { return !n.isLost || r.service.world.Successor(n) == nil }
-	return r.Backup == "" && !slices.ContainsFunc(r.Homes, mayReturn)
+	return r.Backup == "" && !slices.ContainsFunc(r.HomeNodes, mayReturn)
 }
 
 // Results returns the forecast for each service, sorted by name. It includes jobs and services without tasks only if
@@ -91,16 +91,16 @@ func (w *World) Results() []Result {
 	})
 }
 
-// Changes returns the results for the services that the simulated changes affect.
-func (w *World) Changes() []Result {
-	return lists.Filter(w.Results(), func(r Result) bool { return r.IsChanged })
+// AffectedServices returns the results for the services that the simulated changes affect.
+func (w *World) AffectedServices() []Result {
+	return lists.Filter(w.Results(), func(r Result) bool { return r.IsCausedByChanges })
 }
 
-// Containers returns the forecasts for the standalone containers that the simulated changes affect.
-func (w *World) Containers() []document.Forecast { return w.containerForecasts }
+// ContainerForecasts returns the forecasts for the standalone containers that the simulated changes affect.
+func (w *World) ContainerForecasts() []document.Forecast { return w.containerForecasts }
 
-// Sorted sorts forecasts in place and returns them: the worst outcome first, and then by application and name.
-func Sorted(list []document.Forecast) []document.Forecast {
+// SortByOutcome sorts forecasts in place and returns them: the worst outcome first, and then by application and name.
+func SortByOutcome(list []document.Forecast) []document.Forecast {
 	slices.SortStableFunc(list, func(a, b document.Forecast) int {
 		return cmp.Or(
 			slices.Index(document.Outcomes, a.Outcome)-slices.Index(document.Outcomes, b.Outcome),
@@ -114,7 +114,7 @@ func Sorted(list []document.Forecast) []document.Forecast {
 // forecastResult compares the service before and after the simulated changes, and returns its forecast.
 func (s *service) forecastResult() Result {
 	before, after, replicas := s.originalNodes(), s.currentNodes(), s.tasksForDataCheck()
-	r := Result{Service: s.Application, Step: s.lastChangeStepID, Tie: s.tiedTo, service: s,
+	r := Result{Service: s.Application, Step: s.lastChangeStepID, TiedTo: s.tiedTo, service: s,
 		Forecast: document.Forecast{Name: s.Name, Application: s.applicationName(), Before: nodeNames(before),
 			After: nodeNames(after)}}
 	switch {
@@ -124,12 +124,12 @@ func (s *service) forecastResult() Result {
 	case s.isIdle && s.definitionBackupID == "":
 		r.setIdleOutcome()
 		if r.Outcome == "" && len(after) > 0 {
-			r.Outcome, r.IsChanged = document.Starts, true
+			r.Outcome, r.IsCausedByChanges = document.Starts, true
 			r.Text = fmt.Sprintf("has finished, and runs once on %s.", words.Some(r.After))
 		}
 		return r
 	}
-	r.IsChanged = s.isRestarted || !slices.Equal(before, after)
+	r.IsCausedByChanges = s.isRestarted || !slices.Equal(before, after)
 	mountedLate := s.dataMountedAfterStart(r.Before)
 	r.LosesWrites = s.isRestarted && len(mountedLate) > 0
 	parted := lists.Filter(replicas, func(t *task) bool { return len(t.nodesWithoutData) > 0 })
@@ -140,17 +140,17 @@ func (s *service) forecastResult() Result {
 	})
 	switch {
 	case s.isScaledToZero:
-		r.Outcome, r.After, r.IsChanged, r.Text = document.Stops, nil, true, "is scaled to 0."
+		r.Outcome, r.After, r.IsCausedByChanges, r.Text = document.Stops, nil, true, "is scaled to 0."
 	case len(parted) > 0:
 		r.setWithoutDataOutcome(parted)
 	case s.definitionBackupID != "" && len(restores) == 0:
-		r.Outcome, r.IsChanged, r.Text = document.Restored, true, "starts as it was in backup "+s.definitionBackupID+"."
+		r.Outcome, r.IsCausedByChanges, r.Text = document.Restored, true, "starts as it was in backup "+s.definitionBackupID+"."
 	case len(after) == 0 && s.definitionBackupID == "":
 		r.setDownOutcome(replicas)
 	case len(restores) > 0:
 		r.setRestoredOutcome(restores)
 	case r.detectMisplacement(), r.detectMissingReplicas(replicas): // Each of these fills in the result if it returns true.
-	case r.IsChanged:
+	case r.IsCausedByChanges:
 		r.setRescheduledOutcome(before, after, replicas)
 	}
 	gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) })
@@ -161,10 +161,10 @@ func (s *service) forecastResult() Result {
 	if r.LosesWrites && r.Outcome != "" {
 		r.Text += " It loses what it has written to " + words.Some(mountedLate) + ", which was mounted after its start."
 	}
-	if r.IsChanged && s.isUpdating() {
+	if r.IsCausedByChanges && s.isUpdating() {
 		r.Unjudged = append(r.Unjudged, "its update in progress")
 	}
-	if r.IsChanged && s.IsBetweenRuns() && r.Outcome != "" && r.Outcome != document.Stops && !r.Outcome.IsTrouble() {
+	if r.IsCausedByChanges && s.IsBetweenRuns() && r.Outcome != "" && r.Outcome != document.Stops && !r.Outcome.IsTrouble() {
 		r.Text += " Its task may run again before its restart delay has passed."
 	}
 	r.IsForced = s.mayGetForcedUpdate && r.Outcome != ""
@@ -178,8 +178,8 @@ func (s *service) forecastResult() Result {
 			r.Text += " The service has data, so each old task stops first, despite start-first."
 		}
 	}
-	if r.IsLeftBehind = r.permanentlyLeavesData(); r.IsLeftBehind {
-		r.IsChanged = true
+	if r.LeavesDataBehind = r.permanentlyLeavesData(); r.LeavesDataBehind {
+		r.IsCausedByChanges = true
 	}
 	return r
 }
@@ -190,19 +190,19 @@ func (s *service) forecastResult() Result {
 func (r *Result) permanentlyLeavesData() bool {
 	s := r.service
 	isOfEachNode := s.Mode == state.ModeGlobal && !placement.SelectsNodes(s.userConstraints) && len(r.After) > 0
-	isParted := r.Outcome == document.WithoutData && r.IsChanged
-	if isParted || r.Keeper != nil || isOfEachNode || s.world.isRecovery() {
+	isParted := r.Outcome == document.WithoutData && r.IsCausedByChanges
+	if isParted || r.NodeWithAllData != nil || isOfEachNode || s.world.isRecovery() {
 		return false
 	}
 	losesNode := r.Outcome.IsTrouble() || r.Outcome == document.Stops
-	return losesNode && slices.ContainsFunc(r.Homes, func(n *Node) bool {
+	return losesNode && slices.ContainsFunc(r.HomeNodes, func(n *Node) bool {
 		if n.isLost {
 			return false
 		}
-		didFit := len(placement.Unfulfilled(s.world.cluster.Membership.EntryByID(n.ID), s.userConstraints)) == 0
+		didFit := len(placement.UnsatisfiedConstraints(s.world.cluster.Membership.EntryByID(n.ID), s.userConstraints)) == 0
 		isRemoved := n.isGone && !s.world.hasRejoined(n)
 		noLongerFits := didFit && len(s.unsatisfiedConstraints(n)) > 0
-		return isRemoved || noLongerFits || r.IsVolatile && r.IsChanged
+		return isRemoved || noLongerFits || r.HasContainerBoundData && r.IsCausedByChanges
 	})
 }
 
@@ -210,7 +210,7 @@ func (r *Result) permanentlyLeavesData() bool {
 // that node currently accepts no tasks.
 func (r Result) FitsElsewhere() bool {
 	s := r.service
-	isOtherFit := func(n *Node) bool { return n != r.Keeper && !n.isGone && s.satisfiesConstraints(n) }
+	isOtherFit := func(n *Node) bool { return n != r.NodeWithAllData && !n.isGone && s.satisfiesConstraints(n) }
 	return s.Mode == state.ModeReplicated && slices.ContainsFunc(s.world.nodes, isOtherFit)
 }
 
@@ -233,11 +233,11 @@ func (r *Result) addAffectedData(tasks []*task) {
 				continue
 			}
 			r.Data = lists.AppendNew(r.Data, p.sourceID())
-			r.Homes = lists.AppendNew(r.Homes, d.homeNode)
-			r.IsVolatile = r.IsVolatile || p.endsWithContainer
+			r.HomeNodes = lists.AppendNew(r.HomeNodes, d.homeNode)
+			r.HasContainerBoundData = r.HasContainerBoundData || p.endsWithContainer
 			if c := s.world.backupToRestore(p, d.homeNode); c != nil {
 				r.Backup = max(r.Backup, c.Backup.ID)
-				r.Copies = lists.AppendNew(r.Copies, c.Held.ID())
+				r.SourceIDsInBackup = lists.AppendNew(r.SourceIDsInBackup, c.Data.ID())
 			}
 		}
 	}
@@ -246,7 +246,7 @@ func (r *Result) addAffectedData(tasks []*task) {
 			hasAll := !slices.ContainsFunc(s.tasks, func(t *task) bool { return len(s.dataMissingOn(t, n)) > 0 })
 			return !n.isGone && hasAll && len(s.unsatisfiedConstraints(n)) == 0
 		})
-		r.Keeper = cmp.Or(lists.Find(keepers, func(n *Node) bool { return !n.Down() }), lists.Find(keepers, (*Node).IsLost))
+		r.NodeWithAllData = cmp.Or(lists.Find(keepers, func(n *Node) bool { return !n.Down() }), lists.Find(keepers, (*Node).IsLost))
 	}
 }
 
@@ -257,21 +257,21 @@ func (r *Result) describeDataLocation() string {
 	hasLostName := func(n *Node) bool { return n.Declared == nil && r.service.world.cluster.Membership.Node(n.Name) != nil }
 	isAway := func(n *Node) bool { return n.isLost && r.service.world.cluster.Membership.RejoinedAs(n.ID) == nil }
 	switch {
-	case r.IsVolatile:
+	case r.HasContainerBoundData:
 		return words.Some(r.Data) + ", which " + verb + " deleted with its container"
-	case len(r.Homes) == 1 && strings.HasPrefix(r.Homes[0].ID, emptiedHomeIDPrefix):
+	case len(r.HomeNodes) == 1 && strings.HasPrefix(r.HomeNodes[0].ID, emptiedHomeIDPrefix):
 		return fmt.Sprintf("%s, which %s removed from %s",
-			words.Some(r.Data), words.Plural(len(r.Data), "was", "were"), r.Homes[0].Name)
-	case len(r.Homes) == 1 && !r.Homes[0].isLost && hasLostName(r.Homes[0]):
-		return fmt.Sprintf("%s, which %s on the old host of %s", words.Some(r.Data), verb, r.Homes[0].Name)
-	case !slices.ContainsFunc(r.Homes, isAway):
-		return fmt.Sprintf("%s, which %s on %s", words.Some(r.Data), verb, words.Some(nodeNames(r.Homes)))
+			words.Some(r.Data), words.Plural(len(r.Data), "was", "were"), r.HomeNodes[0].Name)
+	case len(r.HomeNodes) == 1 && !r.HomeNodes[0].isLost && hasLostName(r.HomeNodes[0]):
+		return fmt.Sprintf("%s, which %s on the old host of %s", words.Some(r.Data), verb, r.HomeNodes[0].Name)
+	case !slices.ContainsFunc(r.HomeNodes, isAway):
+		return fmt.Sprintf("%s, which %s on %s", words.Some(r.Data), verb, words.Some(nodeNames(r.HomeNodes)))
 	case r.Backup == "":
 		return fmt.Sprintf("%s, which %s on the lost node %s and in no backup",
-			words.Some(r.Data), verb, words.Some(nodeNames(r.Homes)))
+			words.Some(r.Data), verb, words.Some(nodeNames(r.HomeNodes)))
 	}
 	return fmt.Sprintf("%s, which %s on the lost node %s and in backup %s",
-		words.Some(r.Data), verb, words.Some(nodeNames(r.Homes)), r.Backup)
+		words.Some(r.Data), verb, words.Some(nodeNames(r.HomeNodes)), r.Backup)
 }
 
 // setWithoutDataOutcome fills in the result for a service whose given tasks may start on nodes without their data.
@@ -285,11 +285,11 @@ func (r *Result) setWithoutDataOutcome(tasks []*task) {
 			r.Step = min(r.Step, t.dataLossStepID)
 		}
 	}
-	r.Outcome, r.IsChanged, r.Strays = document.WithoutData, true, sortedNodes(strays)
+	r.Outcome, r.IsCausedByChanges, r.NodesWithoutData = document.WithoutData, true, sortedNodes(strays)
 	// A recovered swarm replaces the tasks of its backup that no longer run.
-	mayReturn := r.service.world.isRecovery() && r.Keeper != nil && r.service.isEligibleNode(r.Keeper)
+	mayReturn := r.service.world.isRecovery() && r.NodeWithAllData != nil && r.service.isEligibleNode(r.NodeWithAllData)
 	r.MayKeepData = mayReturn || !slices.ContainsFunc(tasks, (*task).lacksDataOnAllCandidates)
-	r.Text = fmt.Sprintf("may start on %s without %s.", formatAlternatives(nodeNames(r.Strays)), r.describeDataLocation())
+	r.Text = fmt.Sprintf("may start on %s without %s.", formatAlternatives(nodeNames(r.NodesWithoutData)), r.describeDataLocation())
 }
 
 // lacksDataOnAllCandidates reports whether the task has candidate nodes, and all of them lack its data.
@@ -306,13 +306,13 @@ func (r *Result) setDownOutcome(tasks []*task) {
 	wanted := s.desiredTasks()
 	r.Outcome, r.Text = document.NoNode, fmt.Sprintf("has no node, because %s.", s.explainNoNode(wanted))
 	if s.Mode == state.ModeGlobal {
-		r.Keeper = lists.Find(r.Homes, func(n *Node) bool { return !n.isGone && s.satisfiesConstraints(n) && !r.IsVolatile })
+		r.NodeWithAllData = lists.Find(r.HomeNodes, func(n *Node) bool { return !n.isGone && s.satisfiesConstraints(n) && !r.HasContainerBoundData })
 	}
 	isStuck := slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(&task{}, n) })
 	isGivenUp := len(wanted) > 0 && !slices.ContainsFunc(wanted, func(t *task) bool { return !t.getsNoReplacement })
 	ended := lists.Find(wanted, func(t *task) bool { return t.getsNoReplacement && t.originalNode != nil })
-	hasLivingKeeper := r.Keeper != nil && !r.Keeper.Down()
-	isDownByPolicy := isGivenUp && (r.IsChanged || !isStuck && hasLivingKeeper)
+	hasLivingKeeper := r.NodeWithAllData != nil && !r.NodeWithAllData.Down()
+	isDownByPolicy := isGivenUp && (r.IsCausedByChanges || !isStuck && hasLivingKeeper)
 	switch {
 	case isDownByPolicy, isStuck && ended != nil: // In the second case, the other tasks are pending.
 		r.Text = fmt.Sprintf("is down, because %s.", explainNoRestart(cmp.Or(ended, wanted[0])))
@@ -322,27 +322,29 @@ func (r *Result) setDownOutcome(tasks []*task) {
 			Forecast: document.Forecast{Name: r.Name, Application: r.Application},
 			Service:  r.Service,
 			Step:     r.Step,
-			Tie:      r.Tie,
+			TiedTo:   r.TiedTo,
 			service:  s,
 		}
 		r.Outcome, r.Text = "", ""
 		idle.setIdleOutcome()
-		if idle.Outcome != "" || !slices.ContainsFunc(r.Homes, (*Node).IsLost) {
+		if idle.Outcome != "" || !slices.ContainsFunc(r.HomeNodes, (*Node).IsLost) {
 			*r = idle
 		}
 	case isStuck: // The service is between two tasks, or lacks something that the simulation does not model.
 		r.Outcome, r.Text = "", ""
-	case r.Keeper != nil && s.isEligibleNode(r.Keeper): // A scheduler filter rejects the node with the data.
+	case r.NodeWithAllData != nil && s.isEligibleNode(r.NodeWithAllData): // A scheduler filter rejects the node with the data.
 		r.Text += " It needs " + r.describeDataLocation() + "."
 	case hasLivingKeeper:
 		r.Outcome = document.Waits
-		r.Text = fmt.Sprintf("is down until %s is active again, because it needs %s there.", r.Keeper.Name, words.Some(r.Data))
-		wroteOnKeeper := func(h cluster.Home) bool { return slices.Contains(s.world.nodesOfHosts(h.Away), r.Keeper) }
+		r.Text = fmt.Sprintf("is down until %s is active again, because it needs %s there.", r.NodeWithAllData.Name, words.Some(r.Data))
+		wroteOnKeeper := func(h cluster.Home) bool {
+			return slices.Contains(s.world.nodesOfHosts(h.MisplacedHosts), r.NodeWithAllData)
+		}
 		if slices.ContainsFunc(s.dataHomes(), wroteOnKeeper) {
 			r.Text = fmt.Sprintf("is down until %s is active again, because its latest writes to %s are there.",
-				r.Keeper.Name, words.Some(r.Data))
+				r.NodeWithAllData.Name, words.Some(r.Data))
 		}
-	case len(r.Data) > 0 && (r.Keeper != nil || s.tiedTo != ""):
+	case len(r.Data) > 0 && (r.NodeWithAllData != nil || s.tiedTo != ""):
 		r.Outcome, r.Text = document.Waits, fmt.Sprintf("is down, because it needs %s.", r.describeDataLocation())
 	case len(r.Data) > 0:
 		r.Text += " It needs " + r.describeDataLocation() + "."
@@ -351,7 +353,7 @@ func (r *Result) setDownOutcome(tasks []*task) {
 
 // setRestoredOutcome fills in the result for a service that gets data from a backup through the given steps.
 func (r *Result) setRestoredOutcome(list []restoreStep) {
-	r.Outcome, r.IsChanged, r.Data = document.Restored, true, restoredSourceIDs(list)
+	r.Outcome, r.IsCausedByChanges, r.Data = document.Restored, true, restoredSourceIDs(list)
 	step, when := list[0].step, ""
 	if step.Origin != nil {
 		when = " as of " + words.Time(step.Origin.TakenAt)
@@ -471,14 +473,14 @@ func (w *World) LostContainers() (list []Result) {
 			Data:        []string{c.ID()},
 			Text:        fmt.Sprintf("has no node. It was on the lost node %s, and is in backup %s.", home.Name, b.ID),
 		}
-		list = append(list, Result{Forecast: f, Homes: []*Node{home}, Backup: b.ID, service: &service{world: w}})
+		list = append(list, Result{Forecast: f, HomeNodes: []*Node{home}, Backup: b.ID, service: &service{world: w}})
 	}
 	return list
 }
 
-// IsOrphaned reports whether the service has a problem because its data was on a lost node that is neither declared nor
+// IsLostNodeUnreplaced reports whether the service has a problem because its data was on a lost node that is neither declared nor
 // replaced by a declared node, although a backup has that data.
-func (r Result) IsOrphaned() bool {
+func (r Result) IsLostNodeUnreplaced() bool {
 	isOrphan := func(n *Node) bool { return n.isLost && n.Declared == nil && r.service.world.Successor(n) == nil }
-	return r.Outcome.IsTrouble() && r.Backup != "" && slices.ContainsFunc(r.Homes, isOrphan)
+	return r.Outcome.IsTrouble() && r.Backup != "" && slices.ContainsFunc(r.HomeNodes, isOrphan)
 }

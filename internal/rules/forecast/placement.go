@@ -232,7 +232,7 @@ func (s *service) taskOn(n *Node) *task {
 
 // unsatisfiedConstraints returns the user's placement constraints that node n is known not to satisfy.
 func (s *service) unsatisfiedConstraints(n *Node) []string {
-	return lists.Filter(placement.Unfulfilled(&n.SwarmNode, s.userConstraints), func(c string) bool {
+	return lists.Filter(placement.UnsatisfiedConstraints(&n.SwarmNode, s.userConstraints), func(c string) bool {
 		return !n.cannotEvaluate(c)
 	})
 }
@@ -240,7 +240,7 @@ func (s *service) unsatisfiedConstraints(n *Node) []string {
 // cannotEvaluate reports whether a placement constraint can't be evaluated, because it tests a property of the node
 // that is not known.
 func (n *Node) cannotEvaluate(constraint string) bool {
-	return n.HasUnknownLabels && placement.Parse(constraint).Label() != "" || placement.IsUnjudged(&n.SwarmNode, constraint)
+	return n.HasUnknownLabels && placement.Parse(constraint).Label() != "" || placement.IsUndecidable(&n.SwarmNode, constraint)
 }
 
 // satisfiesConstraints reports whether a node satisfies all placement constraints of the service, including the one
@@ -429,7 +429,7 @@ func (s *service) unevaluatedRules(nodes []*Node) (rules []string) {
 		return slices.ContainsFunc(nodes, func(n *Node) bool { return n.cannotEvaluate(c) })
 	})
 	for _, n := range nodes {
-		rules = lists.AppendNew(rules, s.schedulingRequirements().Unjudged(n.filterProperties())...)
+		rules = lists.AppendNew(rules, s.schedulingRequirements().UndecidableRequirements(n.filterProperties())...)
 	}
 	if s.world.lacksNodeDescriptions {
 		rules = append(rules, "the platforms, plugins and restart policies, which an older release has not observed")

@@ -11,10 +11,10 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// RecordProblem returns an unmet goal if the recovered swarm could not use requeen's state record, and nil otherwise.
-func (w *World) RecordProblem(p *document.Plan) *cluster.Unmet {
+// StateRecordProblem returns an unmet goal if the recovered swarm could not use requeen's state record, and nil otherwise.
+func (w *World) StateRecordProblem(p *document.Plan) *cluster.Unmet {
 	if _, info := w.recoveredRecord(p); info.IsUnusable() {
-		return cluster.UnusableRecord(info)
+		return cluster.UnmetForUnusableRecord(info)
 	}
 	return nil
 }
@@ -29,9 +29,9 @@ func (w *World) recordedHomes(p *document.Plan) []state.DataHome {
 	return w.cluster.Homes.All().Record()
 }
 
-// DataAtHome returns the source IDs of the data whose current copy may still be on its node when a recovery begins. It
+// DataStillOnHomeNodes returns the source IDs of the data whose current copy may still be on its node when a recovery begins. It
 // returns nil if w is nil.
-func (w *World) DataAtHome(p *document.Plan) []string {
+func (w *World) DataStillOnHomeNodes(p *document.Plan) []string {
 	if w == nil {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (w *World) DataAtHome(p *document.Plan) []string {
 // recovery.
 func (w *World) recoveredRecord(p *document.Plan) ([]state.DataHome, state.RecordInfo) {
 	st := w.cluster.Observed
-	return statemgr.AfterRecovery(st.Hosts, cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID),
+	return statemgr.PredictAfterRecovery(st.Hosts, cmp.Or(p.SwarmID, w.cluster.Membership.Identity.ID),
 		recordLabelsInBackup(st, p.Recovery))
 }
 

@@ -63,7 +63,7 @@ func (s *service) minRunningTasks(loose []*task) int {
 	able := lists.Filter(candidateNodesOf(loose), func(n *Node) bool {
 		return slices.Contains(before, n) || s.missingPrerequisite(n) == ""
 	})
-	if s.schedulingRequirements().Competes() || slices.ContainsFunc(loose, func(t *task) bool { return t.mayHaveMoved }) {
+	if s.schedulingRequirements().CompetesForCapacity() || slices.ContainsFunc(loose, func(t *task) bool { return t.mayHaveMoved }) {
 		able = lists.Filter(able, func(n *Node) bool { return s.isEligibleNode(n) && s.rejectingFilter(n) == nil })
 	}
 	return s.minTasksThatFit(lists.Filter(loose, func(t *task) bool { return !t.mayGetNoReplacement }), able)
@@ -86,7 +86,7 @@ func (r *Result) detectMissingReplicas(replicas []*task) bool {
 	wanted := s.desiredTasks()
 	count := s.countRunningReplicas(wanted)
 	expected := max(lists.Count(wanted, s.isExpectedToRun), 1)
-	isChanged := r.IsChanged || slices.ContainsFunc(wanted, func(t *task) bool {
+	isChanged := r.IsCausedByChanges || slices.ContainsFunc(wanted, func(t *task) bool {
 		return t.isOnNewlyEligibleNode && s.lastChangeStepID > 0
 	})
 	if isChanged && (count.Least < count.Wanted || s.mayGetForcedUpdate) {
@@ -100,7 +100,7 @@ func (r *Result) detectMissingReplicas(replicas []*task) bool {
 			t.fixedNode == nil && len(t.candidateNodes) == 0 && t.originalNode != nil
 	}
 	r.addAffectedData(lists.Filter(replicas, func(t *task) bool { return isMoved(t) || count.Least == 0 }))
-	r.Outcome, r.IsChanged, r.Replicas = document.NoNode, isChanged, &count
+	r.Outcome, r.IsCausedByChanges, r.Replicas = document.NoNode, isChanged, &count
 	if count.Most >= expected {
 		r.Outcome = document.MayNotRun
 	}
@@ -191,7 +191,7 @@ func (s *service) explainNoNode(loose []*task) string {
 		refusal, load := s.rejectingFilter(n), s.certainLoadOn(n)
 		for _, t := range loose { // The node may become full only after it has taken some of these tasks.
 			load = load.Plus(capacityUser{s, t}.loadFor(s))
-			refusal = cmp.Or(refusal, s.schedulingRequirements().Crowded(n.filterProperties(), load))
+			refusal = cmp.Or(refusal, s.schedulingRequirements().CheckCapacity(n.filterProperties(), load))
 		}
 		if refusal != nil {
 			refusals = lists.AppendNew(refusals, refusal)
@@ -246,5 +246,5 @@ func (r *Result) setJobOutcome() {
 	default:
 		r.Outcome, r.Text = document.Restarts, fmt.Sprintf("is a job, and runs again on %s.", formatAlternatives(nodes))
 	}
-	r.IsChanged = true
+	r.IsCausedByChanges = true
 }

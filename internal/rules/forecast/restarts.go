@@ -144,7 +144,7 @@ func (s *service) reconcileJob(n *Node) {
 func (s *service) simulateForcedUpdate(isSure bool) {
 	wanted := s.desiredTasks()
 	isStuck := func(t *task) bool {
-		return !t.getsNoReplacement && len(t.candidateNodes) == 0 || s.schedulingRequirements().Competes()
+		return !t.getsNoReplacement && len(t.candidateNodes) == 0 || s.schedulingRequirements().CompetesForCapacity()
 	}
 	mayStall := s.Mode == state.ModeGlobal && len(wanted) > 1 && slices.ContainsFunc(wanted, isStuck)
 	for _, t := range s.allTasks() {
@@ -194,7 +194,7 @@ func (s *service) isUpdating() bool {
 // hasFailingSpec reports whether the service's current spec appears not to work: its update is paused or its tasks
 // have failed repeatedly, and none of its tasks has stayed up.
 func (s *service) hasFailingSpec() bool {
-	hasFailed := func(t state.PlannedTask) bool { return !t.Outdated && t.Crashes >= health.FailedStarts }
+	hasFailed := func(t state.PlannedTask) bool { return !t.Outdated && t.Crashes >= health.FailedStartsThreshold }
 	hasStayedUp := func(t state.PlannedTask) bool {
 		if t.Outdated || !t.Running {
 			return false

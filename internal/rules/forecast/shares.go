@@ -13,7 +13,7 @@ import (
 // WithMissingShares returns the forecasts in sorted order, and adds a problem to each service that would start on a
 // node where its network share is not mounted.
 func (w *World) WithMissingShares(forecasts []document.Forecast) []document.Forecast {
-	return Sorted(lists.Map(forecasts, w.withMissingShare))
+	return SortByOutcome(lists.Map(forecasts, w.withMissingShare))
 }
 
 func (w *World) withMissingShare(f document.Forecast) document.Forecast {
@@ -53,7 +53,7 @@ func (w *World) withMissingShare(f document.Forecast) document.Forecast {
 	if !isRestored {
 		f.Text = "starts on " + s.formatNodeNames(f.After) + "."
 	}
-	f.Text += " It " + cluster.FaultText(state.DirectoryNotMounted, words.Some(data), nodes) + "."
+	f.Text += " It " + cluster.DescribeDirectoryFault(state.DirectoryNotMounted, words.Some(data), nodes) + "."
 	f.Remedy = "Mount the share on " + nodes + ", and plan again."
 	return f
 }
@@ -65,14 +65,14 @@ func (w *World) nodesWithoutLostShare(id, target string, nodes []*Node) []*Node 
 		return nil
 	}
 	backedUp := w.newestBackupOf(locationFromSourceID(id), "")
-	if backedUp == nil || !backedUp.Held.Shared {
+	if backedUp == nil || !backedUp.Data.Shared {
 		return nil
 	}
 	hasLocalDirectory := func(n *cluster.Node) bool {
 		if n == nil || n.Host.Storage == nil {
 			return false
 		}
-		directory := n.Host.Storage.Path(backedUp.Held.RealPath())
+		directory := n.Host.Storage.Path(backedUp.Data.RealPath())
 		return directory != nil && directory.Kind != "" && directory.Server == ""
 	}
 	filled := w.cluster.Membership.Node(target)

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Follow simulates the steps of a plan in order. It changes w and returns it.
-func (w *World) Follow(steps []document.Step) *World {
+// SimulateSteps simulates the steps of a plan in order. It changes w and returns it.
+func (w *World) SimulateSteps(steps []document.Step) *World {
 	w.markDumpTargets(steps)
 	for _, s := range steps {
 		w.currentStepID = s.ID
@@ -144,9 +144,9 @@ func (w *World) simulateLeave(s document.Step, n *Node) {
 	}
 }
 
-// Restart simulates a restart of the Docker engine on a node, which ends all its tasks and containers. It changes w and
+// SimulateRestart simulates a restart of the Docker engine on a node, which ends all its tasks and containers. It changes w and
 // returns it.
-func (w *World) Restart(nodeID string) *World {
+func (w *World) SimulateRestart(nodeID string) *World {
 	if n := w.nodesByID[nodeID]; n != nil {
 		w.simulateEngineRestart(n)
 		w.runPendingForcedUpdates()
@@ -305,7 +305,7 @@ func (s *service) ownRestoreSteps() []restoreStep {
 		if d.Dump != nil {
 			return d.Dump.Service == s.Name
 		}
-		isAnonymous := slices.Contains(d.Services, s.Name) && state.SourceSubject(d.Name) != d.Volume
+		isAnonymous := slices.Contains(d.Services, s.Name) && state.SourceVolumeOrPath(d.Name) != d.Volume
 		if len(d.Nested) > 0 && !s.mountsRestoredFiles(d) {
 			return false
 		}
@@ -314,7 +314,7 @@ func (s *service) ownRestoreSteps() []restoreStep {
 		}
 		if d.Outer != "" && d.Path != "" {
 			return slices.ContainsFunc(s.Mounts, func(m state.DataMount) bool {
-				return state.SourceMatches(m.Directory(), d.Path) || state.Within(m.Directory(), d.Path)
+				return state.MountSourceMatches(m.Directory(), d.Path) || state.IsPathWithin(m.Directory(), d.Path)
 			})
 		}
 		return isAnonymous || s.mountsLocation(dataLocation{kind: d.Kind, nameOrPath: cmp.Or(d.Volume, d.Path)})
@@ -324,7 +324,7 @@ func (s *service) ownRestoreSteps() []restoreStep {
 // mountsRestoredFiles reports whether the service mounts any part of a restored directory other than the separate
 // sources that are nested in it.
 func (s *service) mountsRestoredFiles(d *document.DataRestore) bool {
-	others := lists.Filter(s.Mounts, func(m state.DataMount) bool { return !state.WithinAny(m.Directory(), d.Nested) })
+	others := lists.Filter(s.Mounts, func(m state.DataMount) bool { return !state.IsPathWithinAny(m.Directory(), d.Nested) })
 	return (&state.Application{Mounts: others}).UsesPath(d.Path)
 }
 

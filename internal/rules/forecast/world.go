@@ -94,8 +94,8 @@ func (n *Node) observedStorage() *state.Storage {
 	return n.Declared.Host.Storage
 }
 
-// Observed returns a World that starts from the observed swarm. If the swarm is not usable, the World is empty.
-func Observed(c *cluster.Cluster) *World {
+// NewObservedWorld returns a World that starts from the observed swarm. If the swarm is not usable, the World is empty.
+func NewObservedWorld(c *cluster.Cluster) *World {
 	w := newWorld(c)
 	if !c.Quorum.IsSwarmUsable() {
 		return w
@@ -120,23 +120,23 @@ func Observed(c *cluster.Cluster) *World {
 type Recovery struct {
 	// Nodes lists the nodes of the recovered swarm.
 	Nodes []Node
-	// Formers lists the nodes that are recorded in the swarm state which the recovery brings back.
-	Formers  []state.BackupNode
-	Services []state.Application
-	// Constraints returns a service's placement constraints after they have been adapted to the recovered nodes.
-	Constraints func(a *state.Application) []string
-	// IsSpared reports whether a mount needs no restore, for example because it holds a cache.
-	IsSpared func(m state.DataMount) bool
+	// FormerNodes lists the nodes that are recorded in the swarm state which the recovery brings back.
+	FormerNodes []state.BackupNode
+	Services    []state.Application
+	// AdaptedConstraints returns a service's placement constraints after they have been adapted to the recovered nodes.
+	AdaptedConstraints func(a *state.Application) []string
+	// NeedsNoRestore reports whether a mount needs no restore, for example because it holds a cache.
+	NeedsNoRestore func(m state.DataMount) bool
 	// Steps lists the steps of the recovery plan.
 	Steps []document.Step
 	// Ties lists the placement constraints that the recovery adds to keep services on the nodes with their data.
 	Ties []document.Tie
 }
 
-// Recovered returns the World as it is at the end of a recovery.
-func Recovered(c *cluster.Cluster, r Recovery) *World {
+// NewRecoveredWorld returns the World as it is at the end of a recovery.
+func NewRecoveredWorld(c *cluster.Cluster, r Recovery) *World {
 	w := newWorld(c)
-	w.needsNoRestore = r.IsSpared
+	w.needsNoRestore = r.NeedsNoRestore
 	var arriving []*Node
 	for _, n := range r.Nodes {
 		keepsDisk := n.Declared == nil || n.Declared.Host.IsNode(n.ID)
@@ -152,12 +152,12 @@ func Recovered(c *cluster.Cluster, r Recovery) *World {
 			arriving = append(arriving, &n)
 		}
 	}
-	for _, f := range r.Formers {
+	for _, f := range r.FormerNodes {
 		w.findOrAddFormerNode(f)
 	}
 	for i := range r.Services {
 		a := &r.Services[i]
-		w.addService(a, r.Constraints(a), nil)
+		w.addService(a, r.AdaptedConstraints(a), nil)
 	}
 	w.nodes = append(w.nodes, arriving...)
 	w.simulateRecovery(r.Steps, r.Ties)
@@ -218,8 +218,8 @@ func (w *World) hasRejoined(n *Node) bool {
 	return n.Declared != nil && w.joinedNodesByName[n.Name] != nil
 }
 
-// Nodes returns the nodes that accept tasks at this point of the simulation.
-func (w *World) Nodes() []*Node {
+// SchedulableNodes returns the nodes that accept tasks at this point of the simulation.
+func (w *World) SchedulableNodes() []*Node {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *Node) bool { return !n.TakesTasks() })
 }
 

@@ -160,7 +160,7 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 		inactive = lists.Filter(inactive, j.isInactiveAsDeclared)
 	}
 	activeNodes := lists.Filter(j.swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() })
-	unmet := placement.Unmet(activeNodes, a.Constraints)
+	unmet := placement.UnsatisfiableConstraints(activeNodes, a.Constraints)
 	cause := "no active node satisfies " + words.List(unmet)
 	remedy := "Give a node the labels or the role that it needs, and then: requeen apply"
 	lacking := strings.Join(unmet, ", ")
@@ -185,11 +185,11 @@ func (j *judge) explainUnplacedReplicas(f *Finding, a *state.Application, unplac
 		cause, remedy = j.describeUnavailableNode(n)
 		f.awaitsDrainedOrPausedNode = isDrainedOrPaused(n.Availability)
 		if n.Down() && !j.isInactiveAsDeclared(n) {
-			f.AwaitedHost = cmp.Or(j.Joining[n.ID], j.nodeName(n))
+			f.AwaitedHost = cmp.Or(j.ReplacementHosts[n.ID], j.nodeName(n))
 		}
 	}
 	if pins, now := j.constraintsOnLostNodes(a); len(pins) > 0 {
-		cause, remedy = "no active node satisfies "+words.List(pins), Repin(j.st, a.Name, pins, now)
+		cause, remedy = "no active node satisfies "+words.List(pins), ReplaceNodeConstraintRemedy(j.st, a.Name, pins, now)
 		inactive, f.awaitsDrainedOrPausedNode, f.AwaitedHost = nil, false, ""
 	}
 	f.markAsLacking(LacksNode, lacking, cause, remedy)
@@ -223,7 +223,7 @@ func (j *judge) missingPlugins(a *state.Application) (shortage placement.PluginS
 // or paused.
 func (j *judge) describeUnavailableNode(n *state.SwarmNode) (cause, remedy string) {
 	name, block := j.nodeName(n), j.Nodes[n.ID]
-	if host := j.Joining[n.ID]; host != "" && n.Down() {
+	if host := j.ReplacementHosts[n.ID]; host != "" && n.Down() {
 		return "it is waiting for " + name + ", which is down",
 			"The host " + host + " is not in a swarm. To join it: requeen apply"
 	}
@@ -245,11 +245,11 @@ func (j *judge) describeUnavailableNode(n *state.SwarmNode) (cause, remedy strin
 	case block.Availability == "active":
 		return cause, "To make the node active, as the configuration declares: requeen apply"
 	}
-	return cause, Activation(name)
+	return cause, ActivateNodeRemedy(name)
 }
 
-// Activation returns the remedy for a service that waits for a declared node which is drained or paused.
-func Activation(node string) string {
+// ActivateNodeRemedy returns the remedy for a service that waits for a declared node which is drained or paused.
+func ActivateNodeRemedy(node string) string {
 	return fmt.Sprintf(`Set availability = "active" in node %q, and then: requeen apply`, node)
 }
 

@@ -14,7 +14,7 @@ func (j *judge) containerFindings() (list []Finding) {
 	for _, h := range j.st.Hosts {
 		for _, c := range state.ObservedContainers(h.Storage) {
 			if c.IsStandalone() && j.pendingChecks[state.ContainerID(c.Name, h.Name)] == nil {
-				list = append(list, Container(h.Name, c))
+				list = append(list, JudgeContainer(h.Name, c))
 			}
 		}
 	}
@@ -26,9 +26,9 @@ func (j *judge) containerFindings() (list []Finding) {
 	return list
 }
 
-// Container returns the finding for a standalone container that has no pending check. An exited container counts as
+// JudgeContainer returns the finding for a standalone container that has no pending check. An exited container counts as
 // finished, because it may have been stopped on purpose.
-func Container(node string, c state.LocalContainer) Finding {
+func JudgeContainer(node string, c state.LocalContainer) Finding {
 	f := Finding{Name: c.Name, Node: node, State: Runs, Running: 1, Wanted: 1, HasCrashed: c.Restarting || c.Crashed}
 	switch {
 	case c.Restarting:
@@ -109,7 +109,7 @@ func ContainerStates(
 ) map[string]state.ContainerState {
 	all := map[string]state.ContainerState{}
 	owed := lists.Filter(debts, func(d state.Debt) bool { return d.Node != "" })
-	for _, some := range words.Alike(owed, func(d state.Debt) string { return d.Node }) {
+	for _, some := range words.GroupBy(owed, func(d state.Debt) string { return d.Node }) {
 		states, err := ask(some[0].Node, lists.Map(some, func(d state.Debt) string { return d.Name }))
 		for _, d := range some {
 			if all[d.ID()] = states[d.Name]; err != nil {

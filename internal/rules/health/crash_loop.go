@@ -34,7 +34,7 @@ const (
 // observation is not enough, because it may catch the program between a start and the next crash. The zero value is
 // ready for use.
 type CrashWatch struct {
-	latest state.Starts
+	latest state.StartHistory
 	// endedUptimes holds the last known uptime of each attempt that ended during the watch. A failure before the watch
 	// whose uptime is unknown counts as CrashWatchLimit.
 	endedUptimes []time.Duration
@@ -42,7 +42,7 @@ type CrashWatch struct {
 }
 
 // Add records an observation, and returns the verdict so far.
-func (w *CrashWatch) Add(s state.Starts) CrashVerdict {
+func (w *CrashWatch) Add(s state.StartHistory) CrashVerdict {
 	switch {
 	case !w.hasBegun && s.HasFailedBefore && len(s.Failures) == 0:
 		w.endedUptimes = append(w.endedUptimes, CrashWatchLimit)
@@ -62,8 +62,8 @@ func (w *CrashWatch) Add(s state.Starts) CrashVerdict {
 	return CrashUndecided
 }
 
-// AtLimit returns the verdict of a watch that is still undecided after CrashWatchLimit.
-func (w *CrashWatch) AtLimit() CrashVerdict {
+// VerdictAtTimeout returns the verdict of a watch that is still undecided after CrashWatchLimit.
+func (w *CrashWatch) VerdictAtTimeout() CrashVerdict {
 	switch {
 	case len(w.failedStartUptimes()) >= crashLoopThreshold:
 		return CrashLoop

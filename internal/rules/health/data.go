@@ -20,13 +20,13 @@ const maxListedVolumes = 6
 // because that data is on another node. The volumes of a pending check count only if their data home is unknown, as
 // during the run's own wait.
 func (j *judge) checkRunsWithData(f *Finding, a *state.Application, debt *state.Debt) {
-	misplaced := j.Strays[a.Name]
+	misplaced := j.Misplaced[a.Name]
 	if debt != nil && len(misplaced.Data) == 0 {
 		misplaced = j.findMisplacedTasks(a, lists.Filter(debt.Volumes, func(v state.NodeVolume) bool {
 			return !slices.Contains(j.Data[a.Name], state.DataVolume+"."+state.SourceName(v.Volume, ""))
 		}))
 	}
-	isGivenUp := !slices.ContainsFunc(misplaced.Data, func(id string) bool { return !state.NamedBy(j.GivenUp, id) })
+	isGivenUp := !slices.ContainsFunc(misplaced.Data, func(id string) bool { return !state.AnyPatternMatches(j.GivenUp, id) })
 	f.Data = misplaced.Data
 	if isGivenUp && misplaced.Fault == "" { // a fault that an approval can end has already been cleared from the data home
 		return
@@ -50,7 +50,7 @@ func (j *judge) mountedVolumes(a *state.Application) (list []state.NodeVolume) {
 		n := j.nodes[task.NodeID]
 		for _, m := range a.Mounts {
 			if n != nil && m.Type == state.MountVolume {
-				list = append(list, state.NodeVolume{Volume: state.FillTask(m.Source, task, n.Hostname), Node: j.nodeName(n)})
+				list = append(list, state.NodeVolume{Volume: state.ExpandTaskTemplate(m.Source, task, n.Hostname), Node: j.nodeName(n)})
 			}
 		}
 	}
@@ -59,7 +59,7 @@ func (j *judge) mountedVolumes(a *state.Application) (list []state.NodeVolume) {
 
 // findMisplacedTasks describes the tasks of a service that have started on an empty volume while the given volume with
 // their data is unused on another node. The result is zero if there are no such tasks.
-func (j *judge) findMisplacedTasks(a *state.Application, volumes []state.NodeVolume) (s Stray) {
+func (j *judge) findMisplacedTasks(a *state.Application, volumes []state.NodeVolume) (s MisplacedService) {
 	isInUse := func(v state.NodeVolume) bool {
 		return slices.ContainsFunc(j.swarm.Applications, func(o state.Application) bool {
 			return o.MountsVolume(v.Volume) && slices.Contains(j.mountedVolumes(&o), v)
@@ -87,7 +87,7 @@ func (j *judge) findMisplacedTasks(a *state.Application, volumes []state.NodeVol
 // isSameMount reports whether two volume names match the same mount of a service, whose source may be a template.
 func isSameMount(a *state.Application, one, other string) bool {
 	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
-		return state.SourceMatches(m.Source, one) && state.SourceMatches(m.Source, other)
+		return state.MountSourceMatches(m.Source, one) && state.MountSourceMatches(m.Source, other)
 	})
 }
 
@@ -100,7 +100,7 @@ func (j *judge) returnToVolumesRemedy(a *state.Application, volumes []state.Node
 	}
 	entries := lists.Map(homes, j.st.NodeArgument)
 	if len(lists.Set(entries)) == 1 {
-		return WayBack(j.st, a, homes[0], "where it runs now")
+		return ReturnToDataRemedy(j.st, a, homes[0], "where it runs now")
 	}
 	hasHomeForEach := len(lists.Set(entries)) == int(a.Replicas)
 	if hasHomeForEach && !slices.ContainsFunc(a.Mounts, state.DataMount.IsPerSlot) {
@@ -109,9 +109,9 @@ func (j *judge) returnToVolumesRemedy(a *state.Application, volumes []state.Node
 	return j.moveOneReplicaRemedy(a, homes, volumes)
 }
 
-// WayBack returns the remedy that moves a service back to the node with its data, by adding a placement constraint.
+// ReturnToDataRemedy returns the remedy that moves a service back to the node with its data, by adding a placement constraint.
 // where is a phrase for the place at which the service's newer writes remain.
-func WayBack(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
+func ReturnToDataRemedy(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
 	return "To send it back, which leaves its newer writes " + where + ", on a manager: " +
 		"docker service update" + sentBackFlag(st, a) + pinToNodeArguments(st, a, home)
 }
@@ -143,34 +143,34 @@ func sentBackFlag(st *state.State, a *state.Application) string {
 	return " --label-add " + words.Argument(state.SentBackLabel+"="+string(state.NewSentBack(nodes, reviewedAt)))
 }
 
-// WayToOneReplica returns the remedy that scales a service down to the one replica on the node with its data. where is
+// KeepOneReplicaRemedy returns the remedy that scales a service down to the one replica on the node with its data. where is
 // a phrase for the place at which the other replicas' writes remain.
-func WayToOneReplica(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
+func KeepOneReplicaRemedy(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
 	return "To keep only the replica that has the data, which leaves the newer writes " + where + ", on a manager: " +
 		"docker service update --replicas 1" + sentBackFlag(st, a) + pinToNodeArguments(st, a, home)
 }
 
-// WayToStay returns the remedy that constrains a service to the node with its data, after the swarm has moved the
+// PinToDataNodeRemedy returns the remedy that constrains a service to the node with its data, after the swarm has moved the
 // service back there by itself. where is a phrase for the place at which its newer writes remain.
-func WayToStay(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
-	return "To tie it there, which leaves its newer writes " + where + ", on a manager: " + TieCommand(st, a, home)
+func PinToDataNodeRemedy(st *state.State, a *state.Application, home *state.SwarmNode, where string) string {
+	return "To tie it there, which leaves its newer writes " + where + ", on a manager: " + PinToNodeCommand(st, a, home)
 }
 
-// WayToOtherCopy returns the remedy that starts a service on node n, which holds another copy of its data than the
+// UseOtherCopyRemedy returns the remedy that starts a service on node n, which holds another copy of its data than the
 // authoritative one. name is the node's name in the message.
-func WayToOtherCopy(st *state.State, a *state.Application, n *state.SwarmNode, name string) string {
-	return "To start it with the copy on " + name + ", which you can then accept, on a manager: " + TieCommand(st, a, n)
+func UseOtherCopyRemedy(st *state.State, a *state.Application, n *state.SwarmNode, name string) string {
+	return "To start it with the copy on " + name + ", which you can then accept, on a manager: " + PinToNodeCommand(st, a, n)
 }
 
-// TieCommand returns the docker command that constrains a service to a node.
-func TieCommand(st *state.State, a *state.Application, home *state.SwarmNode) string {
+// PinToNodeCommand returns the docker command that constrains a service to a node.
+func PinToNodeCommand(st *state.State, a *state.Application, home *state.SwarmNode) string {
 	return "docker service update" + pinToNodeArguments(st, a, home)
 }
 
 // pinToNodeArguments returns the "docker service update" arguments that constrain a service to a node, and remove the
 // constraints that conflict with that node.
 func pinToNodeArguments(st *state.State, a *state.Application, home *state.SwarmNode) string {
-	return constraintUpdateArguments(a, placement.Unfulfilled(home, state.OwnConstraints(a.Constraints)), st.Tie(home))
+	return constraintUpdateArguments(a, placement.UnsatisfiedConstraints(home, state.OwnConstraints(a.Constraints)), st.Tie(home))
 }
 
 // constraintUpdateArguments returns the "docker service update" arguments that remove and add constraints of a service
@@ -186,9 +186,9 @@ func constraintUpdateArguments(a *state.Application, removed []string, added ...
 	return arguments + " " + a.Name
 }
 
-// WayToHomes returns the remedy that starts each replica of a service on the node with its volume. The Node field of
+// ReturnReplicasToDataRemedy returns the remedy that starts each replica of a service on the node with its volume. The Node field of
 // each volume must be a swarm node ID.
-func WayToHomes(st *state.State, a *state.Application, volumes []state.NodeVolume) string {
+func ReturnReplicasToDataRemedy(st *state.State, a *state.Application, volumes []state.NodeVolume) string {
 	names := map[string]Node{}
 	for _, n := range st.Swarm.Nodes {
 		names[n.ID] = Node{Name: n.ID}
@@ -196,9 +196,9 @@ func WayToHomes(st *state.State, a *state.Application, volumes []state.NodeVolum
 	return newJudge(st, Expected{Nodes: names}).returnToVolumesRemedy(a, volumes)
 }
 
-// SlotHomes returns the node that holds the volume of each of a service's slots, in slot order. The list ends before
+// DataNodesBySlot returns the node that holds the volume of each of a service's slots, in slot order. The list ends before
 // the first node that accepts no tasks.
-func SlotHomes(st *state.State, a *state.Application, volumes []state.NodeVolume) (homes []state.Home) {
+func DataNodesBySlot(st *state.State, a *state.Application, volumes []state.NodeVolume) (homes []state.Home) {
 	own := lists.Filter(volumes, func(v state.NodeVolume) bool { return a.MountsVolume(v.Volume) })
 	if len(own) == 0 {
 		return nil
@@ -221,13 +221,13 @@ func (j *judge) volumeNodesBySlot(a *state.Application, volumes []state.NodeVolu
 		at := -1
 		for i := 0; i < len(mounts) && at < 0; i++ {
 			at = slices.IndexFunc(left, func(v state.NodeVolume) bool {
-				return v.Volume == state.FillTask(mounts[i].Source, state.PlannedTask{Slot: slot}, "")
+				return v.Volume == state.ExpandTaskTemplate(mounts[i].Source, state.PlannedTask{Slot: slot}, "")
 			})
 		}
 		if at < 0 {
 			break
 		}
-		home := lists.Pointer(j.swarm.Nodes, func(n *state.SwarmNode) bool {
+		home := lists.FindPointer(j.swarm.Nodes, func(n *state.SwarmNode) bool {
 			return n.TakesTasks() && j.nodeName(n) == left[at].Node
 		})
 		homes = append(homes, home)

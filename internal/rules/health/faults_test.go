@@ -13,18 +13,18 @@ func TestOnlyARestoreOfItsSourceEndsAFault(t *testing.T) {
 	const otherOwner = "Service web on w1 sees another owner of /data than user 33, who had it at the backup. On w1:\n" +
 		"$ chown -hR --from=7 33 /var/lib/docker/volumes/web/_data"
 	for name, debt := range map[string]state.Debt{
-		"typed":                 state.Debt{}.WithFaults(state.NotRestored("See directory./data", "volume.web@w1")),
+		"typed":                 state.Debt{}.WithFaults(state.NewNotRestoredFault("See directory./data", "volume.web@w1")),
 		"of a later release":    state.Debt{}.WithFaults(state.Fault{Kind: "new", Sources: []string{"volume.web@w1"}}),
 		"released, no files":    {Fault: noFiles, IsFaultOfData: true},
 		"released, other owner": {Fault: otherOwner, IsFaultOfData: true},
 	} {
-		record := Merge(&state.Owed{Debts: []state.Debt{debt}}, state.Owed{
-			Debts:    []state.Debt{{Action: state.DebtRestored, Run: "later"}},
+		record := MergePendingChecks(&state.Owed{Debts: []state.Debt{debt}}, state.Owed{
+			Debts:    []state.Debt{{Action: state.ActionRestored, Run: "later"}},
 			Restored: []string{"/data", "directory./data", "volume.web@w2"}})
 		if len(Failing(Judge(observed(), Expected{Owed: record}))) != 1 {
 			t.Errorf("%s: a restore of other sources has ended the fault", name)
 		}
-		record = Merge(&record, state.Owed{Restored: []string{"volume.web@w1"}})
+		record = MergePendingChecks(&record, state.Owed{Restored: []string{"volume.web@w1"}})
 		if failing := Failing(Judge(observed(), Expected{Owed: record})); len(failing) > 0 {
 			t.Errorf("%s: after its restore: %+v", name, failing)
 		}
@@ -33,9 +33,9 @@ func TestOnlyARestoreOfItsSourceEndsAFault(t *testing.T) {
 
 func TestFaultsAreMergedByTheirSubjects(t *testing.T) {
 	var record state.Owed
-	for _, f := range []state.Fault{state.NotRestored("lacks ab", "volume.ab"), state.NotRestored("lacks a", "volume.a"),
-		state.NotRestored("still no ab", "volume.ab")} {
-		record = Merge(&record, state.Owed{Debts: []state.Debt{state.Debt{}.WithFaults(f)}})
+	for _, f := range []state.Fault{state.NewNotRestoredFault("lacks ab", "volume.ab"), state.NewNotRestoredFault("lacks a", "volume.a"),
+		state.NewNotRestoredFault("still no ab", "volume.ab")} {
+		record = MergePendingChecks(&record, state.Owed{Debts: []state.Debt{state.Debt{}.WithFaults(f)}})
 	}
 	if got := state.FaultTexts(record.Debts[0].Faults); !slices.Equal(got, []string{"still no ab", "lacks a"}) {
 		t.Errorf("the faults are %q", got)
@@ -44,7 +44,7 @@ func TestFaultsAreMergedByTheirSubjects(t *testing.T) {
 
 func TestNewTasksEndOnlyTheFaultsOfTheOldTasks(t *testing.T) {
 	debt := state.Debt{FaultRuns: []string{"old"}}.
-		WithFaults(state.Fault{Kind: state.FaultImage, Text: "image"}, state.NotRestored("data", "volume.a"))
+		WithFaults(state.Fault{Kind: state.FaultImage, Text: "image"}, state.NewNotRestoredFault("data", "volume.a"))
 	f := Finding{Running: 1, runningIDs: []string{"new"}}
 	if f.applyRestoreFaults(&debt); f.State != Differs || f.Cause != "data" {
 		t.Errorf("the finding is %+v", f)

@@ -158,8 +158,8 @@ func (f Finding) Subject() string {
 
 const restoreSubject = "The restore"
 
-// MidSentence returns the result of Finding.Subject capitalised for use in the middle of a sentence.
-func MidSentence(subject string) string {
+// SubjectMidSentence returns the result of Finding.Subject capitalised for use in the middle of a sentence.
+func SubjectMidSentence(subject string) string {
 	if subject == restoreSubject {
 		return strings.ToLower(subject)
 	}
@@ -217,9 +217,9 @@ func (f Finding) Reason() string {
 	return reason
 }
 
-// GivingUp returns the sentence that offers a Finding.GiveUp command for a finding in state s, or "" if command is
+// GiveUpAdvice returns the sentence that offers a Finding.GiveUp command for a finding in state s, or "" if command is
 // empty.
-func GivingUp(s State, command string) string {
+func GiveUpAdvice(s State, command string) string {
 	switch {
 	case command == "":
 		return ""

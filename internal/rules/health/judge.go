@@ -14,10 +14,10 @@ type Expected struct {
 	// Nodes maps swarm node IDs to their node blocks. If Nodes is nil, every node's current availability counts as
 	// declared.
 	Nodes map[string]Node
-	// Joining maps the ID of each lost node to the name of the empty host that will replace it.
-	Joining map[string]string
-	// Strays describes the services that run without their current data, keyed by service name.
-	Strays map[string]Stray
+	// ReplacementHosts maps the ID of each lost node to the name of the empty host that will replace it.
+	ReplacementHosts map[string]string
+	// Misplaced describes the services that run without their current data, keyed by service name.
+	Misplaced map[string]MisplacedService
 	// Homes maps each service's name to the nodes that are up and hold its current data.
 	Homes map[string][]*state.SwarmNode
 	// Data maps each service's name to the IDs of its sources on the nodes in Homes.
@@ -37,8 +37,8 @@ type Node struct {
 	Replaces     []string
 }
 
-// Stray describes a service that runs without its current data, and how to fix that.
-type Stray struct {
+// MisplacedService describes a service that runs without its current data, and how to fix that.
+type MisplacedService struct {
 	Text   string // the description of the problem, without the service's name
 	Remedy string
 	Data   []string // the IDs of the sources that the service runs without
@@ -68,9 +68,9 @@ func Judge(st *state.State, expected Expected) []Finding {
 	return newJudge(st, expected).allFindings()
 }
 
-// Service returns the finding for the named service, without regard to the configuration or pending checks. The
+// JudgeService returns the finding for the named service, without regard to the configuration or pending checks. The
 // finding's State is empty if the swarm has no such service.
-func Service(st *state.State, name string) Finding {
+func JudgeService(st *state.State, name string) Finding {
 	if st.Swarm == nil || st.Swarm.Application(name) == nil {
 		return Finding{Name: name}
 	}
@@ -139,8 +139,8 @@ func (j *judge) belongsToActiveRun(debt *state.Debt) bool {
 // Failing returns the findings that make an apply fail.
 func Failing(list []Finding) []Finding { return lists.Filter(list, Finding.Fails) }
 
-// Worst sorts findings in place by their blame, the most severe first, and returns the slice.
-func Worst(list []Finding) []Finding {
+// SortBySeverity sorts findings in place by their blame, the most severe first, and returns the slice.
+func SortBySeverity(list []Finding) []Finding {
 	slices.SortStableFunc(list, func(a, b Finding) int { return int(b.Blame() - a.Blame()) })
 	return list
 }

@@ -31,7 +31,7 @@ func declaring(availability string) map[string]Node {
 }
 
 func owing(d state.Debt) state.Owed {
-	d.Name, d.Action, d.Run = "db", state.DebtRestarted, "run"
+	d.Name, d.Action, d.Run = "db", state.ActionRestarted, "run"
 	return state.Owed{Debts: []state.Debt{d}}
 }
 
@@ -51,7 +51,7 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 	const never, ifStrict, always = "never", "if strict", "always"
 	tied := onlyOnW1
 	tied.Constraints = state.WithHome(nil, "w1")
-	stray := map[string]Stray{"db": {Text: "runs on m1 without volume.db.", Remedy: "send it back", Data: []string{"volume.db"}}}
+	stray := map[string]MisplacedService{"db": {Text: "runs on m1 without volume.db.", Remedy: "send it back", Data: []string{"volume.db"}}}
 	runs := state.Application{Replicas: 1, Tasks: []state.PlannedTask{running}, Mounts: []state.DataMount{{Type: state.MountVolume, Source: "db"}}}
 	for name, c := range map[string]struct {
 		service  state.Application
@@ -84,8 +84,8 @@ func TestWhatFailsApplyAndStatus(t *testing.T) {
 		"another is at work":        {crashing(Grace, false), Expected{Owed: owing(state.Debt{Replicas: 1}), ActiveRun: "backup"}, Crashes, true, always, ""},
 		"its image is missing":      {state.Application{Replicas: 1, Image: "app:2", Failure: "No such image: app:2", Tasks: []state.PlannedTask{{Slot: 1, NodeID: "m1"}}}, Expected{}, Short, false, always, "the image app:2 is missing"},
 		"its update is paused":      {state.Application{Replicas: 1, Update: "paused", Tasks: []state.PlannedTask{running, {Slot: 1, NodeID: "m1", Crashes: 4}}}, Expected{}, UpdateStuck, false, never, "docker service rollback db"},
-		"it lacks its data":         {runs, Expected{Strays: stray}, WithoutData, true, always, "-approve=RQ188:volume.db"},
-		"they are given up":         {runs, Expected{Strays: stray, Owed: state.Owed{GivenUp: []string{"volume.db"}}}, Runs, false, never, ""},
+		"it lacks its data":         {runs, Expected{Misplaced: stray}, WithoutData, true, always, "-approve=RQ188:volume.db"},
+		"they are given up":         {runs, Expected{Misplaced: stray, Owed: state.Owed{GivenUp: []string{"volume.db"}}}, Runs, false, never, ""},
 		"restored elsewhere":        {runs, Expected{Owed: owing(state.Debt{Volumes: []state.NodeVolume{{Volume: "db", Node: "w1"}}})}, WithoutData, true, always, "the volume db is on w1"},
 		"it differs":                {runs, Expected{Owed: owing(state.Debt{Fault: "It has another image.", FaultRuns: []string{"t1"}})}, Differs, true, always, "-approve=RQ451:service.db"},
 		"it was deployed since":     {runs, Expected{Owed: owing(state.Debt{Fault: "It has another image.", FaultRuns: []string{"t0"}})}, Runs, false, never, ""},
@@ -170,25 +170,25 @@ func TestADebtIsSettledOnlyOnceItIsKept(t *testing.T) {
 		"another run has promised it": {[]state.Application{runs}, "", later, true},
 	} {
 		expected := Expected{Nodes: declaring("drain"), Owed: record, ActiveRun: c.activeRun}
-		if left := Settle(c.now, expected, Judge(observed(c.services...), expected)); len(left.Debts) == 1 != c.stays {
+		if left := RemovePassedChecks(c.now, expected, Judge(observed(c.services...), expected)); len(left.Debts) == 1 != c.stays {
 			t.Errorf("%s: %+v", name, left)
 		}
 	}
-	if merged := Merge(&record, later).Debts; len(merged) != 1 || merged[0].Replicas != 2 || !merged[0].MayWait {
+	if merged := MergePendingChecks(&record, later).Debts; len(merged) != 1 || merged[0].Replicas != 2 || !merged[0].MayWait {
 		t.Errorf("a later run has lowered a debt: %+v", merged)
 	}
 }
 
 func TestAPartThatARestoreLacksStaysOwedUntilItIsRestored(t *testing.T) {
-	record := state.Owed{Debts: []state.Debt{{Action: state.DebtRestored, Run: "first", IsFaultOfData: true,
+	record := state.Owed{Debts: []state.Debt{{Action: state.ActionRestored, Run: "first", IsFaultOfData: true,
 		Fault: "volume.a is not restored." + state.FaultSeparator + "To restore it: requeen plan -only=volume.ab"}}}
 	for _, part := range []string{"volume.a", "volume.ab"} {
-		record = Merge(&record, state.Owed{Debts: []state.Debt{{Action: state.DebtRestored, Run: part}}})
+		record = MergePendingChecks(&record, state.Owed{Debts: []state.Debt{{Action: state.ActionRestored, Run: part}}})
 		failing := Failing(Judge(observed(), Expected{Owed: record}))
-		if len(failing) != 1 || failing[0].GiveUp != "requeen apply -approve=RQ451:restore" || len(Settle(record, Expected{Owed: record}, failing).Debts) != 1 {
+		if len(failing) != 1 || failing[0].GiveUp != "requeen apply -approve=RQ451:restore" || len(RemovePassedChecks(record, Expected{Owed: record}, failing).Debts) != 1 {
 			t.Errorf("before %s is restored: %+v", part, failing)
 		}
-		record = Merge(&record, state.Owed{Restored: []string{part}})
+		record = MergePendingChecks(&record, state.Owed{Restored: []string{part}})
 	}
 	if failing := Failing(Judge(observed(), Expected{Owed: record})); len(failing) > 0 {
 		t.Errorf("after both restores: %+v", failing)
@@ -197,9 +197,9 @@ func TestAPartThatARestoreLacksStaysOwedUntilItIsRestored(t *testing.T) {
 
 func TestAVolumeWithAnOrdinaryNameEndsOnlyItsOwnFault(t *testing.T) {
 	const other = "The copy of volume.uploads is incomplete. An older backup has the files."
-	record := state.Owed{Debts: []state.Debt{{Action: state.DebtRestored, IsFaultOfData: true,
+	record := state.Owed{Debts: []state.Debt{{Action: state.ActionRestored, IsFaultOfData: true,
 		Fault: other + state.FaultSeparator + "Service web on w1 can't use the volume backup, whose owner is no user of its container."}}}
-	if left := Merge(&record, state.Owed{Restored: []string{"volume.backup", "volume.copy", "volume.files"}}).Debts[0].Fault; left != other {
+	if left := MergePendingChecks(&record, state.Owed{Restored: []string{"volume.backup", "volume.copy", "volume.files"}}).Debts[0].Fault; left != other {
 		t.Errorf("the faults that stay: %q", left)
 	}
 }
@@ -218,7 +218,7 @@ func TestDataStayGivenUpOnlyUntilTheirOwnServiceStarts(t *testing.T) {
 	record := state.Owed{GivenUp: []string{"volume.*"}}
 	judged := Expected{Owed: record, Data: map[string][]string{"db": {"volume.db"}, "web": {"volume.uploads"}}}
 	findings := []Finding{{Name: "db", State: Short, Debt: &state.Debt{}}, {Name: "web", State: Runs, Running: 1}}
-	if left := Settle(record, judged, findings).GivenUp; len(left) != 1 || left[0] != "volume.db" {
+	if left := RemovePassedChecks(record, judged, findings).GivenUp; len(left) != 1 || left[0] != "volume.db" {
 		t.Errorf("still given up are %v", left)
 	}
 }

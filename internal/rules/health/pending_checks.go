@@ -9,10 +9,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Merge returns the pending checks in record combined with the new ones in more. record may be nil. A later run never
+// MergePendingChecks returns the pending checks in record combined with the new ones in more. record may be nil. A later run never
 // relaxes a check that an earlier run left pending, except that a restore redefines the number of replicas and the
 // location of the data.
-func Merge(record *state.Owed, more state.Owed) state.Owed {
+func MergePendingChecks(record *state.Owed, more state.Owed) state.Owed {
 	var all state.Owed
 	if record != nil {
 		all = state.Owed{Debts: slices.Clone(record.Debts), GivenUp: record.GivenUp, Reverted: slices.Clone(record.Reverted)}
@@ -29,11 +29,11 @@ func Merge(record *state.Owed, more state.Owed) state.Owed {
 		all.Debts[i] = withoutRestoredFaults(d, more.Restored)
 	}
 	for _, next := range more.Debts {
-		old := lists.Pointer(all.Debts, func(d *state.Debt) bool { return d.Name == next.Name && d.Node == next.Node })
+		old := lists.FindPointer(all.Debts, func(d *state.Debt) bool { return d.Name == next.Name && d.Node == next.Node })
 		switch {
 		case old == nil:
 			all.Debts = append(all.Debts, next)
-		case next.Action == state.DebtRestored && next.Run != "" && next.Run != old.Run:
+		case next.Action == state.ActionRestored && next.Run != "" && next.Run != old.Run:
 			// faults of the data last until the restore is done
 			*old = mergePendingChecks(state.Debt{}.WithFaults(dataFaults(*old)...), next)
 		default:
@@ -61,10 +61,10 @@ func mergePendingChecks(old, next state.Debt) state.Debt {
 	return withEarlierFaults(old, next)
 }
 
-// Settle returns the record without the pending checks that have passed according to the findings. judged must be the
+// RemovePassedChecks returns the record without the pending checks that have passed according to the findings. judged must be the
 // Expected value that produced the findings. Checks that another run has added since then are kept, and so are the
 // checks of a run in progress.
-func Settle(record state.Owed, judged Expected, findings []Finding) state.Owed {
+func RemovePassedChecks(record state.Owed, judged Expected, findings []Finding) state.Owed {
 	isOpen := map[string]bool{}
 	for _, f := range findings {
 		isOpen[f.ID()] = f.Debt != nil
@@ -85,7 +85,7 @@ func Settle(record state.Owed, judged Expected, findings []Finding) state.Owed {
 	left.GivenUp = lists.Filter(record.GivenUp, func(given string) bool {
 		return !slices.Contains(judged.GivenUp, given) || judged.ActiveRun != ""
 	})
-	isGivenUp := func(id string) bool { return state.NamedBy(record.GivenUp, id) }
+	isGivenUp := func(id string) bool { return state.AnyPatternMatches(record.GivenUp, id) }
 	for _, f := range lists.Filter(findings, isAwaitingFirstStart) {
 		left.GivenUp = append(left.GivenUp, lists.Filter(judged.Data[f.Name], isGivenUp)...)
 	}

@@ -15,10 +15,10 @@ import (
 // has no such entry or its host has rejoined under a new ID. now is the node that the constraints should name instead,
 // or nil if that is unknown.
 func (j *judge) constraintsOnLostNodes(a *state.Application) (pins []string, now *state.SwarmNode) {
-	for _, pin := range placement.Pins(a.Constraints) {
+	for _, pin := range placement.SingleNodeConstraints(a.Constraints) {
 		var rejoined *state.SwarmNode
 		exists := slices.ContainsFunc(j.swarm.Nodes, func(n state.SwarmNode) bool {
-			if len(placement.Unfulfilled(&n, []string{pin})) > 0 {
+			if len(placement.UnsatisfiedConstraints(&n, []string{pin})) > 0 {
 				return false
 			}
 			rejoined = j.rejoinedEntry(a, &n)
@@ -44,7 +44,7 @@ func (j *judge) replacementNode(a *state.Application, lost string) *state.SwarmN
 	if len(j.Data[a.Name]) > 0 {
 		return nil
 	}
-	return lists.Pointer(j.swarm.Nodes, func(n *state.SwarmNode) bool { return slices.Contains(j.Nodes[n.ID].Replaces, lost) })
+	return lists.FindPointer(j.swarm.Nodes, func(n *state.SwarmNode) bool { return slices.Contains(j.Nodes[n.ID].Replaces, lost) })
 }
 
 // rollsBackToLostNode reports whether a rollback would constrain a service to a node that no longer exists.
@@ -61,15 +61,15 @@ func (j *judge) rejoinedEntry(a *state.Application, old *state.SwarmNode) *state
 	if !old.Down() || j.Nodes[old.ID].Name != "" {
 		return nil
 	}
-	return lists.Pointer(j.swarm.Nodes, func(n *state.SwarmNode) bool {
+	return lists.FindPointer(j.swarm.Nodes, func(n *state.SwarmNode) bool {
 		isHome := slices.ContainsFunc(j.Homes[a.Name], func(home *state.SwarmNode) bool { return home.ID == n.ID })
 		return n.Ready() && n.SameMachine(old) && (isHome || strings.EqualFold(n.Hostname, old.Hostname))
 	})
 }
 
-// Repin returns the remedy that replaces the constraints in pins with a constraint on node n. n is nil if the right
+// ReplaceNodeConstraintRemedy returns the remedy that replaces the constraints in pins with a constraint on node n. n is nil if the right
 // node is unknown.
-func Repin(st *state.State, service string, pins []string, n *state.SwarmNode) string {
+func ReplaceNodeConstraintRemedy(st *state.State, service string, pins []string, n *state.SwarmNode) string {
 	command := "docker service update" + constraintRemovalFlags(pins) + " --constraint-add "
 	if n == nil {
 		return "Find the ID of its node with docker node ls, because no other node has its data. Then, on a manager: " +

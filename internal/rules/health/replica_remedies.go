@@ -85,7 +85,7 @@ func (j *judge) constraintsExcluding(
 	a *state.Application, homes []*state.SwarmNode,
 ) (obstacles []string, candidates []*state.SwarmNode) {
 	for _, home := range homes {
-		obstacles = lists.AppendNew(obstacles, placement.Unfulfilled(home, state.OwnConstraints(a.Constraints))...)
+		obstacles = lists.AppendNew(obstacles, placement.UnsatisfiedConstraints(home, state.OwnConstraints(a.Constraints))...)
 	}
 	freed := *a
 	freed.Constraints = lists.Filter(a.Constraints, func(c string) bool { return !slices.Contains(obstacles, c) })

@@ -15,9 +15,9 @@ const (
 	// minStableUptime is how long a task must run before a Watch counts it. A restored swarm lists the tasks from the
 	// backup as running until their nodes report, and a program that can't start exits within moments.
 	minStableUptime = 4 * time.Second
-	// FailedStarts is the number of consecutive failed starts after which a task counts as running only once it has run
+	// FailedStartsThreshold is the number of consecutive failed starts after which a task counts as running only once it has run
 	// longer than they did.
-	FailedStarts = 3
+	FailedStartsThreshold = 3
 	// recentCrashWindow is how long after a crash the service still counts as crashed, even if a new task is running.
 	recentCrashWindow = 2 * time.Minute
 )
@@ -52,16 +52,16 @@ func (j *judge) serviceFinding(a *state.Application) Finding {
 		f.State = Finished
 	case cause != "":
 		f.State, f.Cause, f.Remedy, f.GiveUp = Stopped, cause, remedy, ""
-		f.Debt = cmp.Or(debt, &state.Debt{Name: a.Name, Action: state.DebtStopped, Run: j.ActiveRun})
+		f.Debt = cmp.Or(debt, &state.Debt{Name: a.Name, Action: state.ActionStopped, Run: j.ActiveRun})
 	case a.Mode != state.ModeGlobal && a.Replicas == 0, slices.Contains(a.Constraints, state.StoppedConstraint):
-		if f.State = Idle; j.Strays[a.Name].Fault != "" {
+		if f.State = Idle; j.Misplaced[a.Name].Fault != "" {
 			j.checkRunsWithData(&f, a, debt)
 		}
 	case a.Finished && !wasEndedByRun:
 		f.State = Finished
 	default:
 		if debt == nil && state.HomeIn(a.Constraints) != "" {
-			debt = &state.Debt{Name: a.Name, Action: state.DebtStopped, Run: j.ActiveRun, Replicas: 1, MayWait: true}
+			debt = &state.Debt{Name: a.Name, Action: state.ActionStopped, Run: j.ActiveRun, Replicas: 1, MayWait: true}
 		}
 		j.judgeReplicas(&f, a, j.countReplicas(a, wasEndedByRun, debt))
 		j.checkRunsWithData(&f, a, debt)
@@ -153,7 +153,7 @@ func (j *judge) countReplicas(a *state.Application, wasEndedByRun bool, debt *st
 			slots[slot] = true
 			continue
 		}
-		isRetry := t.Crashes >= FailedStarts && (!t.Running || j.now.Before(t.OutlastsAt.Add(minStableUptime)))
+		isRetry := t.Crashes >= FailedStartsThreshold && (!t.Running || j.now.Before(t.OutlastsAt.Add(minStableUptime)))
 		r.isCrashing = r.isCrashing || isRetry
 		// A restored swarm lists the tasks from its backup as running, until their node reports or is marked as down.
 		isUnconfirmed := debt != nil && hasNode && n.Unheard()
@@ -192,7 +192,7 @@ func (j *judge) countReplicas(a *state.Application, wasEndedByRun bool, debt *st
 func (j *judge) desiredGlobalReplicas(a *state.Application, planned int) int {
 	fitting := j.nodesMatchingConstraints(a)
 	isUnjudged := func(n *state.SwarmNode) bool {
-		return slices.ContainsFunc(a.Constraints, func(c string) bool { return placement.IsUnjudged(n, c) })
+		return slices.ContainsFunc(a.Constraints, func(c string) bool { return placement.IsUndecidable(n, c) })
 	}
 	if slices.ContainsFunc(fitting, isUnjudged) {
 		return planned
@@ -204,7 +204,7 @@ func (j *judge) desiredGlobalReplicas(a *state.Application, planned int) int {
 // drained or paused.
 func (j *judge) nodesMatchingConstraints(a *state.Application) (list []*state.SwarmNode) {
 	for i := range j.swarm.Nodes {
-		if n := &j.swarm.Nodes[i]; len(placement.Unfulfilled(n, a.Constraints)) == 0 {
+		if n := &j.swarm.Nodes[i]; len(placement.UnsatisfiedConstraints(n, a.Constraints)) == 0 {
 			list = append(list, n)
 		}
 	}

@@ -93,9 +93,9 @@ func (w *Watch) historyOf(key string) *workloadHistory {
 	return w.histories[key]
 }
 
-// Trust makes the tasks of a service or container that are running in the next observation count as up at once, without
+// SkipUptimeWait makes the tasks of a service or container that are running in the next observation count as up at once, without
 // the usual waiting time. id is the workload's Finding.ID.
-func (w *Watch) Trust(id string) { w.historyOf(id).skipsUptimeWait = true }
+func (w *Watch) SkipUptimeWait(id string) { w.historyOf(id).skipsUptimeWait = true }
 
 // Forget discards everything that the watch has observed of the named service.
 func (w *Watch) Forget(name string) { delete(w.histories, serviceID(name)) }
@@ -284,10 +284,10 @@ func (w *Watch) NeedsRestart(name string, now time.Time) bool {
 	return true
 }
 
-// NeedsForce reports whether a service with a pending check needs a forced update, because the swarm has stopped
+// NeedsForcedUpdate reports whether a service with a pending check needs a forced update, because the swarm has stopped
 // restarting it. It returns true at most once per service. A service with an unfinished update is left alone, because
 // that update would continue with the replaced tasks.
-func (w *Watch) NeedsForce(st *state.State, f Finding) bool {
+func (w *Watch) NeedsForcedUpdate(st *state.State, f Finding) bool {
 	h, a := w.historyOf(f.ID()), st.Swarm.Application(f.Name)
 	if h.wasForced || f.Node != "" {
 		return false
@@ -310,9 +310,9 @@ func AreSteady(list []Finding) bool {
 	return !slices.ContainsFunc(list, func(f Finding) bool { return f.Debt != nil && !f.IsFinal && f.Blame() != Planned })
 }
 
-// Tally returns a phrase that counts the workloads that are up or have no pending check, such as
+// DescribeRunningCount returns a phrase that counts the workloads that are up or have no pending check, such as
 // "3 of 5 services are running".
-func Tally(list []Finding) string {
+func DescribeRunningCount(list []Finding) string {
 	services := lists.Filter(list, func(f Finding) bool { return f.Node == "" })
 	containers := lists.Filter(list, func(f Finding) bool { return f.Node != "" })
 	count := func(list []Finding, one, many string) string {
@@ -328,13 +328,13 @@ func Tally(list []Finding) string {
 	return count(services, "service", "services") + " and " + count(containers, "container", "containers") + " are running"
 }
 
-// Progress returns a progress line: how many workloads are running, and the error of the first failing workload that
+// ProgressLine returns a progress line: how many workloads are running, and the error of the first failing workload that
 // has one.
-func Progress(list []Finding) string {
+func ProgressLine(list []Finding) string {
 	for _, f := range Failing(list) {
 		if f.Failure != "" || f.Lack != "" {
-			return Tally(list) + "; " + f.Name + ": " + f.Reason()
+			return DescribeRunningCount(list) + "; " + f.Name + ": " + f.Reason()
 		}
 	}
-	return Tally(list)
+	return DescribeRunningCount(list)
 }

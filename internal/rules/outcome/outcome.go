@@ -19,10 +19,10 @@ type Facts struct {
 	Unmet []cluster.Unmet
 	// IsUnverified is set if the swarm does not answer afterwards, or if its state record can't be used.
 	IsUnverified bool
-	// Omitted lists the sources that are missing from the backups which the run made.
-	Omitted []Source
-	// Unrestored holds a sentence for each part that a restore does not bring back.
-	Unrestored []string
+	// OmittedSources lists the sources that are missing from the backups which the run made.
+	OmittedSources []Source
+	// UnrestoredParts holds a sentence for each part that a restore does not bring back.
+	UnrestoredParts []string
 	// Workloads lists the services and containers that have a problem.
 	Workloads []Workload
 }
@@ -30,15 +30,15 @@ type Facts struct {
 // Source is a volume, directory, image or database that is missing from a backup.
 type Source struct {
 	ID string
-	// IsFound is set if an applications block discovered the source. It is unset for a source with its own block, which
+	// IsDiscovered is set if an applications block discovered the source. It is unset for a source with its own block, which
 	// is omitted only if that block allows it.
-	IsFound      bool
+	IsDiscovered bool
 	IsDisposable bool
 	LacksSpace   bool // LacksSpace is set if the source was omitted because the repository is too full.
 }
 
 // FailsRun reports whether omitting the source from a backup makes the apply fail.
-func (s Source) FailsRun() bool { return s.IsFound && (!s.IsDisposable || s.LacksSpace) }
+func (s Source) FailsRun() bool { return s.IsDiscovered && (!s.IsDisposable || s.LacksSpace) }
 
 // Workload is a service or a standalone container that has a problem at the end of an apply.
 type Workload struct {
@@ -101,10 +101,10 @@ func Decide(facts Facts) Result {
 	if facts.IsUnverified {
 		add(Unverified, "", Certain)
 	}
-	for _, source := range lists.Filter(facts.Omitted, Source.FailsRun) {
+	for _, source := range lists.Filter(facts.OmittedSources, Source.FailsRun) {
 		add(OmittedSource, source.ID, Certain)
 	}
-	for _, part := range facts.Unrestored {
+	for _, part := range facts.UnrestoredParts {
 		add(UnrestoredPart, part, Certain)
 	}
 	for _, workload := range facts.Workloads {
@@ -124,10 +124,10 @@ func OpenGoals(unmet []cluster.Unmet) []cluster.Unmet {
 }
 
 // Fails reports whether the apply exits with status 1, or is expected to.
-func (r Result) Fails() bool { return r.Main() != None }
+func (r Result) Fails() bool { return r.PrimaryCauseKind() != None }
 
-// Main returns the kind of the first cause that fails the apply, or None.
-func (r Result) Main() Kind {
+// PrimaryCauseKind returns the kind of the first cause that fails the apply, or None.
+func (r Result) PrimaryCauseKind() Kind {
 	return lists.Find(r.Causes, func(c Cause) bool { return c.Likelihood != Possible }).Kind
 }
 
@@ -142,9 +142,9 @@ func (r Result) Subjects(kind Kind) (subjects []string) {
 	return subjects
 }
 
-// DependsOn returns the names of the workloads whose behaviour decides whether the apply succeeds. It returns nil if
+// DecidingWorkloads returns the names of the workloads whose behaviour decides whether the apply succeeds. It returns nil if
 // the result is certain.
-func (r Result) DependsOn() (names []string) {
+func (r Result) DecidingWorkloads() (names []string) {
 	if slices.ContainsFunc(r.Causes, func(c Cause) bool { return c.Likelihood == Certain }) {
 		return nil
 	}

@@ -20,18 +20,18 @@ func TestDecide(t *testing.T) {
 	}{
 		"a failed run comes first":    {Facts{HasFailedRun: true, Unmet: goal}, FailedRun, nil},
 		"a follow-up":                 {Facts{Unmet: []cluster.Unmet{{Code: diag.NodeDiffers, IsFollowUp: true}}}, None, nil},
-		"a found source":              {Facts{Omitted: []Source{{IsFound: true}}}, OmittedSource, nil},
-		"an optional source":          {Facts{Omitted: []Source{{}}}, None, nil},
-		"a cache":                     {Facts{Omitted: []Source{{IsFound: true, IsDisposable: true}}}, None, nil},
-		"a cache without space":       {Facts{Omitted: []Source{{IsFound: true, IsDisposable: true, LacksSpace: true}}}, OmittedSource, nil},
+		"a found source":              {Facts{OmittedSources: []Source{{IsDiscovered: true}}}, OmittedSource, nil},
+		"an optional source":          {Facts{OmittedSources: []Source{{}}}, None, nil},
+		"a cache":                     {Facts{OmittedSources: []Source{{IsDiscovered: true, IsDisposable: true}}}, None, nil},
+		"a cache without space":       {Facts{OmittedSources: []Source{{IsDiscovered: true, IsDisposable: true, LacksSpace: true}}}, OmittedSource, nil},
 		"down for its own reasons":    {Facts{Workloads: []Workload{{Name: "shop", Blame: health.Itself}}}, None, nil},
 		"it may recover":              {Facts{Workloads: []Workload{crashing, unplaced}}, FailingWorkload, []string{"shop"}},
 		"the scheduler decides":       {Facts{Workloads: []Workload{unplaced}}, None, []string{"wiki"}},
 		"a goal leaves nothing to it": {Facts{Unmet: goal, Workloads: []Workload{crashing}}, OpenGoal, nil},
 	} {
 		result := Decide(c.facts)
-		if result.Main() != c.main || result.Fails() != (c.main != None) || !slices.Equal(result.DependsOn(), c.dependsOn) {
-			t.Errorf("%s: got %+v, which depends on %v", name, result, result.DependsOn())
+		if result.PrimaryCauseKind() != c.main || result.Fails() != (c.main != None) || !slices.Equal(result.DecidingWorkloads(), c.dependsOn) {
+			t.Errorf("%s: got %+v, which depends on %v", name, result, result.DecidingWorkloads())
 		}
 	}
 }

@@ -75,9 +75,9 @@ func (c Constraint) Label() string {
 // NamesNode reports whether the constraint tests a node's ID or hostname.
 func (c Constraint) NamesNode() bool { return c.Key == "node.id" || c.Key == "node.hostname" }
 
-// IsUnjudged reports whether a constraint can't be evaluated for a node, because the constraint is invalid or tests a
+// IsUndecidable reports whether a constraint can't be evaluated for a node, because the constraint is invalid or tests a
 // property that was not observed.
-func IsUnjudged(n *state.SwarmNode, text string) bool { return Parse(text).isUndecidable(n) }
+func IsUndecidable(n *state.SwarmNode, text string) bool { return Parse(text).isUndecidable(n) }
 
 func (c Constraint) isUndecidable(n *state.SwarmNode) bool {
 	if label, isOnEngine := strings.CutPrefix(c.Key, constraint.EngineLabelPrefix); isOnEngine {
@@ -92,9 +92,9 @@ func (c Constraint) isUndecidable(n *state.SwarmNode) bool {
 	return c.parsed == nil
 }
 
-// Unfulfilled returns the constraints that a node does not satisfy. A constraint that can't be evaluated counts as
+// UnsatisfiedConstraints returns the constraints that a node does not satisfy. A constraint that can't be evaluated counts as
 // satisfied.
-func Unfulfilled(n *state.SwarmNode, constraints []string) (list []string) {
+func UnsatisfiedConstraints(n *state.SwarmNode, constraints []string) (list []string) {
 	for _, text := range constraints {
 		if c := Parse(text); !c.isUndecidable(n) && !c.matches(n) {
 			list = append(list, text)
@@ -130,15 +130,15 @@ func (c Constraint) matches(n *state.SwarmNode) bool {
 // count too.
 func FitsElsewhere(nodes []state.SwarmNode, constraints []string, nodeID string) bool {
 	return slices.ContainsFunc(nodes, func(n state.SwarmNode) bool {
-		return n.ID != nodeID && len(Unfulfilled(&n, constraints)) == 0
+		return n.ID != nodeID && len(UnsatisfiedConstraints(&n, constraints)) == 0
 	})
 }
 
-// Unmet returns a service's user-defined constraints if no node satisfies them all, and nil otherwise. Constraints that
+// UnsatisfiableConstraints returns a service's user-defined constraints if no node satisfies them all, and nil otherwise. Constraints that
 // requeen added are ignored.
-func Unmet(nodes []state.SwarmNode, constraints []string) []string {
+func UnsatisfiableConstraints(nodes []state.SwarmNode, constraints []string) []string {
 	own := state.OwnConstraints(constraints)
-	if slices.ContainsFunc(nodes, func(n state.SwarmNode) bool { return len(Unfulfilled(&n, own)) == 0 }) {
+	if slices.ContainsFunc(nodes, func(n state.SwarmNode) bool { return len(UnsatisfiedConstraints(&n, own)) == 0 }) {
 		return nil
 	}
 	return own
@@ -153,8 +153,8 @@ func SelectsNodes(constraints []string) bool {
 	})
 }
 
-// Pins returns the user-defined constraints that require one particular node, by its ID or hostname.
-func Pins(constraints []string) []string {
+// SingleNodeConstraints returns the user-defined constraints that require one particular node, by its ID or hostname.
+func SingleNodeConstraints(constraints []string) []string {
 	return lists.Filter(state.OwnConstraints(constraints), func(text string) bool {
 		return Parse(text).NamesNode() && Parse(text).IsEqual
 	})

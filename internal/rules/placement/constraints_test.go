@@ -21,10 +21,10 @@ func TestParse(t *testing.T) {
 func TestAFactThatWasNotObservedIsNotJudged(t *testing.T) {
 	described := &state.SwarmNode{Addr: "10.0.0.5", Description: &state.NodeDescription{OS: "linux", Architecture: "x86_64", EngineLabels: map[string]string{"gpu": "no"}}}
 	for _, text := range []string{"engine.labels.gpu==yes", "node.platform.arch==aarch64", "node.ip!=10.0.0.0/24"} {
-		if IsUnjudged(described, text) || len(Unfulfilled(described, []string{text})) == 0 {
+		if IsUndecidable(described, text) || len(UnsatisfiedConstraints(described, []string{text})) == 0 {
 			t.Errorf("%s does not keep a task from the node", text)
 		}
-		if older := (&state.SwarmNode{}); !IsUnjudged(older, text) || len(Unfulfilled(older, []string{text})) > 0 {
+		if older := (&state.SwarmNode{}); !IsUndecidable(older, text) || len(UnsatisfiedConstraints(older, []string{text})) > 0 {
 			t.Errorf("%s is judged without the fact", text)
 		}
 	}

@@ -2,6 +2,6 @@
 // and matches constraints, and the filters of manager/scheduler check platforms, plugins, reservations and replicas
 // per node.
 //
-// The package performs no I/O. A rule that depends on something unobserved never rejects a node; IsUnjudged and
+// The package performs no I/O. A rule that depends on something unobserved never rejects a node; IsUndecidable and
 // Task.Unjudged identify such rules.
 package placement

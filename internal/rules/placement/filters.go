@@ -26,8 +26,8 @@ type Node struct {
 	description *state.NodeDescription
 }
 
-// NodeOf returns a Node for the given description. d is nil if the node's description was not observed.
-func NodeOf(d *state.NodeDescription) *Node {
+// NewNode returns a Node for the given description. d is nil if the node's description was not observed.
+func NewNode(d *state.NodeDescription) *Node {
 	n := &Node{description: d, info: scheduler.NodeInfo{
 		Node: &api.Node{}, ActiveTasksCountByService: map[string]int{}, AvailableResources: &api.Resources{},
 	}}
@@ -73,8 +73,8 @@ type Task struct {
 // unexported field.
 var hostPortFilter = &scheduler.HostPortFilter{}
 
-// TaskOf returns the Task that the scheduler would have to place next for a service.
-func TaskOf(a *state.Application) *Task {
+// NewTask returns the Task that the scheduler would have to place next for a service.
+func NewTask(a *state.Application) *Task {
 	reserved := toSwarmkitResources(a.Demands.Reserved)
 	container := &api.ContainerSpec{Mounts: lists.Map(a.Demands.Plugins[state.VolumePlugin], func(name string) api.Mount {
 		options := &api.Mount_VolumeOptions{DriverConfig: &api.Driver{Name: name}}
@@ -121,14 +121,14 @@ func toSwarmkitResources(r state.Resources) api.Resources {
 	return converted
 }
 
-// Competes reports whether the task competes with other tasks for a node's resources, host ports or replica limit.
-func (t *Task) Competes() bool {
+// CompetesForCapacity reports whether the task competes with other tasks for a node's resources, host ports or replica limit.
+func (t *Task) CompetesForCapacity() bool {
 	return t.resourceFilter != nil || t.maxReplicasFilter != nil || len(t.service.HostPorts) > 0
 }
 
-// Unsuited returns the filter that rejects a node because of its platform or a missing plugin, or nil if the node is
+// CheckPlatformAndPlugins returns the filter that rejects a node because of its platform or a missing plugin, or nil if the node is
 // suitable.
-func (t *Task) Unsuited(n *Node) Refusal {
+func (t *Task) CheckPlatformAndPlugins(n *Node) Refusal {
 	for _, f := range t.staticFilters {
 		if n.description != nil && !f.Check(&n.info) {
 			return f
@@ -137,9 +137,9 @@ func (t *Task) Unsuited(n *Node) Refusal {
 	return nil
 }
 
-// Crowded returns the filter that rejects a node because its load leaves no capacity for the task, or nil if the task
+// CheckCapacity returns the filter that rejects a node because its load leaves no capacity for the task, or nil if the task
 // fits.
-func (t *Task) Crowded(n *Node, load Load) Refusal {
+func (t *Task) CheckCapacity(n *Node, load Load) Refusal {
 	if t.resourceFilter != nil && n.description != nil {
 		*n.info.AvailableResources = toSwarmkitResources(n.description.Resources.Plus(load.Reserved, -1))
 		if !t.resourceFilter.Check(&n.info) {
@@ -155,9 +155,9 @@ func (t *Task) Crowded(n *Node, load Load) Refusal {
 	return nil
 }
 
-// Measures returns one function for each resource that the task competes for. Each function returns how much of its
+// ResourceUsageFuncs returns one function for each resource that the task competes for. Each function returns how much of its
 // resource a Load occupies.
-func (t *Task) Measures() (list []func(Load) int64) {
+func (t *Task) ResourceUsageFuncs() (list []func(Load) int64) {
 	if t.resourceFilter != nil {
 		list = append(list,
 			func(l Load) int64 { return l.Reserved.NanoCPUs },
@@ -177,8 +177,8 @@ func (t *Task) Measures() (list []func(Load) int64) {
 	return list
 }
 
-// Unjudged returns a phrase for each of the task's placement requirements that can't be evaluated for a node.
-func (t *Task) Unjudged(n *Node) (rules []string) {
+// UndecidableRequirements returns a phrase for each of the task's placement requirements that can't be evaluated for a node.
+func (t *Task) UndecidableRequirements(n *Node) (rules []string) {
 	if t.service.Reserves && n.description == nil {
 		rules = append(rules, "its memory and CPU reservations")
 	}

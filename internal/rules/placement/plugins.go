@@ -42,7 +42,7 @@ func NeededPlugins(a *state.Application) (list []Plugin) {
 func MissingPlugins(a *state.Application, d *state.NodeDescription) []Plugin {
 	return lists.Filter(NeededPlugins(a), func(p Plugin) bool {
 		needsOnlyThis := &state.Application{Demands: state.Demands{Plugins: map[string][]string{p.Kind: {p.Name}}}}
-		return isForPlugin(TaskOf(needsOnlyThis).Unsuited(NodeOf(d)))
+		return isForPlugin(NewTask(needsOnlyThis).CheckPlatformAndPlugins(NewNode(d)))
 	})
 }
 

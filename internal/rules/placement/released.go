@@ -2,4 +2,6 @@ package placement
 
 import "github.com/requeen/requeen/internal/state"
 
-func init() { state.PlacementUnmet, state.PlacementAfterMove = Unmet, AfterMove }
+func init() {
+	state.UnmetConstraintsFunc, state.ConstraintsAfterMoveFunc = UnsatisfiableConstraints, ConstraintsAfterMove
+}

@@ -22,9 +22,9 @@ func WithSuccessors(constraints []string, list []state.Succession) []string {
 	return changed
 }
 
-// AfterMove returns the constraints that a service needs on the target side of a move. targets maps the names of the
+// ConstraintsAfterMove returns the constraints that a service needs on the target side of a move. targets maps the names of the
 // new nodes to their swarm entries.
-func AfterMove(m *state.Move, st *state.State, constraints []string, targets map[string]state.SwarmNode) []string {
+func ConstraintsAfterMove(m *state.Move, st *state.State, constraints []string, targets map[string]state.SwarmNode) []string {
 	if len(m.Applications) > 0 {
 		target := targets[m.Nodes[0].To]
 		return append(lists.Filter(constraints, func(text string) bool { return !Parse(text).NamesNode() }), st.Tie(&target))

@@ -27,11 +27,11 @@ func TestAConstraintFitsOneNode(t *testing.T) {
 			t.Errorf("%s: the tie is %s, and the home %s", name, tie, home)
 		}
 		takes := state.Move{Applications: []string{"shop"}, Nodes: []state.MovedNode{{To: "w1"}}}
-		if placed := AfterMove(&takes, st, []string{"node.hostname==old"}, map[string]state.SwarmNode{"w1": own}); !slices.Equal(placed, []string{c.tie}) {
+		if placed := ConstraintsAfterMove(&takes, st, []string{"node.hostname==old"}, map[string]state.SwarmNode{"w1": own}); !slices.Equal(placed, []string{c.tie}) {
 			t.Errorf("%s: a move writes %v", name, placed)
 		}
 	}
-	if len(Unfulfilled(&own, state.WithHome(nil, state.HomeOfBlock("debian")))) == 0 {
+	if len(UnsatisfiedConstraints(&own, state.WithHome(nil, state.HomeOfBlock("debian")))) == 0 {
 		t.Error("a node fulfils the tie to a block")
 	}
 }

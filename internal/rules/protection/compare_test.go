@@ -25,7 +25,7 @@ func configured() (*schema.Config, *schema.Backup) {
 }
 
 func TestSummaryHasNoSecret(t *testing.T) {
-	if text, err := json.Marshal(protection.Of(configured())); err != nil || strings.Contains(string(text), "hunter2") {
+	if text, err := json.Marshal(protection.Summarize(configured())); err != nil || strings.Contains(string(text), "hunter2") {
 		t.Errorf("%s, %v", text, err)
 	}
 }
@@ -49,10 +49,10 @@ func TestDirectionOfAChange(t *testing.T) {
 		cfg, b := configured()
 		weaker, weakerBlock := configured()
 		edit(weaker, weakerBlock)
-		if list := protection.Compare(protection.Of(cfg, b), weaker, weakerBlock); len(list) == 0 || list[0].Setting != setting || !list[0].Less {
+		if list := protection.Compare(protection.Summarize(cfg, b), weaker, weakerBlock); len(list) == 0 || list[0].Setting != setting || !list[0].Less {
 			t.Errorf("%s: %+v", setting, list)
 		}
-		if list := protection.Compare(protection.Of(weaker, weakerBlock), cfg, b); len(list) == 0 || list[0].Less {
+		if list := protection.Compare(protection.Summarize(weaker, weakerBlock), cfg, b); len(list) == 0 || list[0].Less {
 			t.Errorf("%s, reversed: %+v", setting, list)
 		}
 	}
@@ -60,7 +60,7 @@ func TestDirectionOfAChange(t *testing.T) {
 
 func TestSpellingIsNoChange(t *testing.T) {
 	cfg, b := configured()
-	old := protection.Of(cfg, b)
+	old := protection.Summarize(cfg, b)
 	cfg.Repositories[0].Recipients, cfg.Repositories[1].URL = []string{"ssh-ed25519 AAAA bob@laptop"}, "s3://bucket/"
 	b.Notify.URLs, b.Copies = []schema.Secret{schema.UnknownSecret()}, []string{"bucket", "nas"}
 	if list := protection.Compare(old, cfg, b); len(list) > 0 {

@@ -7,10 +7,10 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// OfManifests returns the encryption settings (recipients and plaintext) that a block's newest backup in each of its
+// EncryptionFromManifests returns the encryption settings (recipients and plaintext) that a block's newest backup in each of its
 // repositories was made with. newest must return nil for a repository without a backup. The result is nil if no
 // manifest records such settings.
-func OfManifests(cfg *schema.Config, b *schema.Backup, newest func(repository string) *state.Backup) *state.Protection {
+func EncryptionFromManifests(cfg *schema.Config, b *schema.Backup, newest func(repository string) *state.Backup) *state.Protection {
 	var readers, unencrypted []string
 	for _, name := range b.Places() {
 		if m := newest(name); m != nil {
@@ -21,9 +21,9 @@ func OfManifests(cfg *schema.Config, b *schema.Backup, newest func(repository st
 	return encryptionSettings(b, readers, unencrypted)
 }
 
-// OfOtherBlocks returns the combined encryption settings (recipients and plaintext) of the other backup blocks, as the
+// EncryptionOfOtherBlocks returns the combined encryption settings (recipients and plaintext) of the other backup blocks, as the
 // baseline for a new block. The result is nil if they have none.
-func OfOtherBlocks(b *schema.Backup, others []state.Protection) *state.Protection {
+func EncryptionOfOtherBlocks(b *schema.Backup, others []state.Protection) *state.Protection {
 	values := map[string][]string{}
 	for _, o := range others {
 		for _, s := range o.Settings {

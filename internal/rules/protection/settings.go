@@ -42,8 +42,8 @@ func (s *settings) add(name string, values []string, isWeakened weakeningRule, e
 	*s = append(*s, setting{recorded, isWeakened, effect})
 }
 
-// Of returns a summary of the settings that determine how well a backup block protects data.
-func Of(cfg *schema.Config, b *schema.Backup) *state.Protection {
+// Summarize returns a summary of the settings that determine how well a backup block protects data.
+func Summarize(cfg *schema.Config, b *schema.Backup) *state.Protection {
 	recorded := lists.Map(settingsOf(cfg, b), func(s setting) state.ProtectionSetting { return s.ProtectionSetting })
 	return &state.Protection{Backup: b.Name, Settings: recorded}
 }

@@ -18,10 +18,10 @@ const newestVerifiedReason = "the newest that is verified"
 var keepRuleRegexp = regexp.MustCompile(
 	`^(one of the last \d+|within [^,]+ of the newest|newest of the (hour|day|week|month|year) [^,]+)(, |$)`)
 
-// Short shortens a Verdict's reason, so that backups that are kept or removed for the same cause get the same text. The
+// ShortenReason shortens a Verdict's reason, so that backups that are kept or removed for the same cause get the same text. The
 // result is the backup's fault, or else the first rule that keeps the backup. It is "" for a backup that is removed
 // only because no rule keeps it.
-func Short(reason string) string {
+func ShortenReason(reason string) string {
 	if gone, is := strings.CutPrefix(reason, Removed); is {
 		fault, _, doubted := strings.Cut(gone, removedWithFaultSeparator)
 		if !doubted {

@@ -18,7 +18,7 @@ func TestShort(t *testing.T) {
 	want := map[string]string{"i": "one of the last 2", "h": "one of the last 2", "g": "newest of its day", "f": "", "e": "it is suspect",
 		"d": "pinned (before, and after)", "c": "the newest that holds volume.a, volume.b"}
 	for _, v := range list {
-		if have := Short(v.Reason); have != want[v.ID] {
+		if have := ShortenReason(v.Reason); have != want[v.ID] {
 			t.Errorf("%s (%s): %q, want %q", v.ID, v.Reason, have, want[v.ID])
 		}
 	}

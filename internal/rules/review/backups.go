@@ -27,9 +27,9 @@ func interruptionsOf(p *document.Plan) (clauses []string) {
 // backupStopClause returns the clause for an interruption that stops the named service or engine.
 func backupStopClause(name string) string { return "stops " + name + " for a backup" }
 
-// FollowingInterruptions returns the interruptions of the current plan that applying the saved plan would also cause.
+// InterruptionsOfFollowUpBackups returns the interruptions of the current plan that applying the saved plan would also cause.
 // The saved plan's steps are fixed, but the backups that follow them are planned only when they start.
-func FollowingInterruptions(saved, current *document.Plan) []string {
+func InterruptionsOfFollowUpBackups(saved, current *document.Plan) []string {
 	if len(saved.FollowingBackups()) == 0 {
 		return nil
 	}

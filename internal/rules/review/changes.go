@@ -56,9 +56,9 @@ func changeOf(s document.Step) Change {
 	return newChange(describeStep(details), details, isDeclared)
 }
 
-// DroppedSteps returns the IDs of the saved plan's steps that are no longer needed. These are steps towards the
+// ObsoleteStepIDs returns the IDs of the saved plan's steps that are no longer needed. These are steps towards the
 // declared state that the current plan neither contains nor postpones.
-func DroppedSteps(saved, current *document.Plan) (ids []int) {
+func ObsoleteStepIDs(saved, current *document.Plan) (ids []int) {
 	changes := changesOf(current)
 	for _, s := range saved.Steps {
 		isPostponed := s.Schedules() && len(current.LaterSchedules) > 0

@@ -49,9 +49,9 @@ func Compare(reviewed, now Effects) (differences []string) {
 	return differences
 }
 
-// NewObstacles returns the reason and the remedy for each unmet goal of the new plan that the reviewed plan did not
+// DescribeNewUnmetGoals returns the reason and the remedy for each unmet goal of the new plan that the reviewed plan did not
 // have.
-func NewObstacles(reviewed Effects, now *document.Plan) (texts []string) {
+func DescribeNewUnmetGoals(reviewed Effects, now *document.Plan) (texts []string) {
 	for _, u := range now.Unmet {
 		if !slices.Contains(reviewed.Unmet, goalWithCode(u)) {
 			texts = lists.AppendNew(texts, strings.TrimSpace(u.Reason+" "+words.Sentence(u.Remedy)))
@@ -105,15 +105,15 @@ func (i Impact) String() string {
 	return text
 }
 
-// Includes reports whether e contains every change of the reviewed plan.
-func (e Effects) Includes(reviewed Effects) bool {
+// IncludesChangesOf reports whether e contains every change of the reviewed plan.
+func (e Effects) IncludesChangesOf(reviewed Effects) bool {
 	return len(without(reviewed.Changes, e.Changes)) == 0
 }
 
-// Continued returns the effects to compare with the reviewed ones when a partly applied plan is resumed. The completed
+// EffectsOfResumedPlan returns the effects to compare with the reviewed ones when a partly applied plan is resumed. The completed
 // steps have changed what a new plan contains, so only problems, impacts on other services, and further losses of data
 // or services can count as new.
-func Continued(reviewed, now Effects) Effects {
+func EffectsOfResumedPlan(reviewed, now Effects) Effects {
 	isNew := func(i Impact) bool {
 		return i.Outcome.IsTrouble() || !slices.ContainsFunc(reviewed.Impacts, func(o Impact) bool { return o.Name == i.Name })
 	}

@@ -53,12 +53,12 @@ func TestCompare(t *testing.T) {
 	} {
 		now := drainAndRestore()
 		c.edit(now)
-		reviewed := Of(drainAndRestore())
-		got := strings.Join(Compare(reviewed, Of(now)), " ")
+		reviewed := EffectsOf(drainAndRestore())
+		got := strings.Join(Compare(reviewed, EffectsOf(now)), " ")
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
-		if got != "" && reviewed.Digest() == Of(now).Digest() {
+		if got != "" && reviewed.Digest() == EffectsOf(now).Digest() {
 			t.Errorf("%s: the digest has not changed", name)
 		}
 	}
@@ -66,7 +66,7 @@ func TestCompare(t *testing.T) {
 
 func TestABackupMayStopAnotherManager(t *testing.T) {
 	stopping := func(node string) Effects {
-		return Of(&document.Plan{Steps: []document.Step{{Kind: document.Stop, Node: node}}})
+		return EffectsOf(&document.Plan{Steps: []document.Step{{Kind: document.Stop, Node: node}}})
 	}
 	if got := Compare(stopping("m2"), stopping("m3")); len(got) > 0 {
 		t.Error(got)
@@ -75,11 +75,11 @@ func TestABackupMayStopAnotherManager(t *testing.T) {
 
 func TestFollowingInterruptions(t *testing.T) {
 	current := &document.Plan{Steps: []document.Step{{Kind: document.Stop, Node: "m1"}}, BackupStops: []string{"db"}}
-	got := FollowingInterruptions(&document.Plan{FirstBackups: []string{"main"}}, current)
+	got := InterruptionsOfFollowUpBackups(&document.Plan{FirstBackups: []string{"main"}}, current)
 	if len(got) != 1 || got[0] != "stops db for a backup" {
 		t.Errorf("got %q", got)
 	}
-	if got := FollowingInterruptions(&document.Plan{}, current); len(got) > 0 {
+	if got := InterruptionsOfFollowUpBackups(&document.Plan{}, current); len(got) > 0 {
 		t.Errorf("no backup follows, but got %q", got)
 	}
 }

@@ -53,8 +53,8 @@ type Impact struct {
 	Missing int `json:"missing,omitempty"`
 }
 
-// Of returns the effects of a plan.
-func Of(p *document.Plan) Effects {
+// EffectsOf returns the effects of a plan.
+func EffectsOf(p *document.Plan) Effects {
 	e := Effects{Backup: firstRestoredBackupID(p), Changes: changesOf(p), Approvals: requiredApprovalCodes(p),
 		Losses: lossesOf(p)}
 	e.Interruptions, e.Deletions = interruptionsOf(p), prunedBackups(p.Steps...)

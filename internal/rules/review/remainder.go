@@ -11,7 +11,7 @@ import (
 // not cover. done lists the IDs of the interrupted plan's completed steps. The current plan may omit or repeat those
 // steps, but it may not overwrite anything a second time, or act on a different machine.
 func CompareRemainder(interrupted *document.Plan, done []int, current *document.Plan) []string {
-	reviewed, now := Of(interrupted), Of(current)
+	reviewed, now := EffectsOf(interrupted), EffectsOf(current)
 	for _, s := range interrupted.Steps {
 		change := changeOf(s)
 		isRepeated := !s.Replaces() && slices.Contains(now.Changes, change)

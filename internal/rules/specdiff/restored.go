@@ -7,8 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Paths returns the sorted paths of the fields in which two specs differ.
-func Paths(a, b state.Spec) (paths []string) {
+// DifferingPaths returns the sorted paths of the fields in which two specs differ.
+func DifferingPaths(a, b state.Spec) (paths []string) {
 	for _, f := range fields(a.Fields, b.Fields) {
 		paths = append(paths, f.Path)
 	}
@@ -19,13 +19,13 @@ func Paths(a, b state.Spec) (paths []string) {
 // tasks separately, when it waits for the services.
 var fieldsChangedByRestore = []string{"image", "constraints", "replicas", "force-update"}
 
-// Unrestored returns the paths of the fields in which a restored service or container (live) differs from its backup
+// DifferencesAfterRestore returns the paths of the fields in which a restored service or container (live) differs from its backup
 // (held). Changes that a restore makes on purpose are ignored.
-func Unrestored(backedUp, live state.Spec) []string {
+func DifferencesAfterRestore(backedUp, live state.Spec) []string {
 	hasNamedVolumes := differsOnlyByNamedVolumes(backedUp, live)
-	paths := slices.DeleteFunc(Paths(backedUp, live), func(path string) bool {
+	paths := slices.DeleteFunc(DifferingPaths(backedUp, live), func(path string) bool {
 		_, isHeld := backedUp.Fields[path]
-		isFromImage := backedUp.Kind == state.ContainerPart && !isHeld // a substitute for a lost image has its own defaults
+		isFromImage := backedUp.Kind == state.ContainerIDKind && !isHeld // a substitute for a lost image has its own defaults
 		isAdapted := slices.Contains(fieldsChangedByRestore, path) || strings.HasPrefix(path, "labels.io.requeen.")
 		isNamedVolume := hasNamedVolumes && strings.HasPrefix(path, "mounts")
 		return isFromImage || isAdapted || isNamedVolume

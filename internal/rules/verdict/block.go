@@ -43,7 +43,7 @@ func (j *judge) checkBackupBlock(n *cluster.Need, protections []cluster.Protecti
 		}
 		j.checkIncludePatterns(n)
 		names = slices.DeleteFunc(slices.Collect(maps.Keys(j.applications)), func(name string) bool {
-			return j.applications[name].isLeftOut() || !state.Includes(n.Block.Included(), name)
+			return j.applications[name].isLeftOut() || !state.IncludesApplication(n.Block.Included(), name)
 		})
 	}
 	slices.Sort(names)
@@ -100,7 +100,7 @@ func (j *judge) checkOverdue(n *cluster.Need, names []string) {
 func (j *judge) newestBackupFor(name string) (newest *state.Backup) {
 	for _, n := range j.Needs {
 		b := n.Newest
-		if b == nil || !state.Includes(b.Only, name) {
+		if b == nil || !state.IncludesApplication(b.Only, name) {
 			continue
 		}
 		if newest == nil || b.TakenAt.After(newest.TakenAt) {
@@ -167,8 +167,8 @@ func (j *judge) isApplicationNewSince(name string, b *state.Backup) bool {
 func (j *judge) includesContainer(c state.LocalContainer, node string) bool {
 	takesAny := false
 	for _, n := range j.Needs {
-		if a := n.Block.Applications; a != nil && state.Includes(a.Include, c.Application()) {
-			if takesAny = true; applications.TakesContainer(a, c.Name, node) {
+		if a := n.Block.Applications; a != nil && state.IncludesApplication(a.Include, c.Application()) {
+			if takesAny = true; applications.IncludesContainer(a, c.Name, node) {
 				return !c.Excluded
 			}
 		}
@@ -196,7 +196,7 @@ func (j *judge) checkStandaloneContainers(n *cluster.Need) {
 func (j *judge) checkDatabasesWithoutVolume(n *cluster.Need) {
 	for _, db := range j.Cluster.Sources.UnprotectedDatabases() {
 		isContainer := j.Cluster.Observed.Swarm.Application(db.Name) == nil
-		if isContainer && !applications.TakesContainer(n.Block.Applications, db.Name, "") {
+		if isContainer && !applications.IncludesContainer(n.Block.Applications, db.Name, "") {
 			continue
 		}
 		names := []string{j.Cluster.Workloads.ApplicationOf(db.Name)}
@@ -210,7 +210,7 @@ func (j *judge) checkDatabasesWithoutVolume(n *cluster.Need) {
 		remedy := diag.Remedy(diag.DatabaseHomeless)
 		if last != nil {
 			remedy = "The database had a volume before. Mount that volume again. If the volume is gone: " +
-				j.restoreCommand(last.ID, state.DatabasePart+"."+db.Name)
+				j.restoreCommand(last.ID, state.DatabaseIDKind+"."+db.Name)
 		}
 		j.recordLastGoodCopy(names, "", last)
 		j.flaws = append(j.flaws, Flaw{
@@ -244,7 +244,7 @@ func (j *judge) noteUnprotectedSources(protections []cluster.Protection) {
 // purpose.
 func (j *judge) recordExcludedSources(protections []cluster.Protection) {
 	for _, p := range protections {
-		if !p.LeftOut || p.Kind == state.DataImage {
+		if !p.IsExcluded || p.Kind == state.DataImage {
 			continue
 		}
 		for _, name := range j.Cluster.Workloads.ApplicationsOf(p.Source) {

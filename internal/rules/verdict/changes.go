@@ -62,7 +62,7 @@ func (r Report) changeWarnings(changes []state.DataChange) (list []Change) {
 		}
 		return c.Kind + c.Before + cmp.Or(c.Application, c.Source)
 	}
-	for _, group := range words.Alike(changes, key) {
+	for _, group := range words.GroupBy(changes, key) {
 		c := group[0]
 		sources := words.Few(lists.Map(group, func(c state.DataChange) string { return c.Source }), maxListedNames)
 		text := c.Application + " is gone, or no longer uses " + sources

@@ -8,18 +8,18 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// SilentServer is a database service or container that did not respond while its data was being backed up. The server
+// UnresponsiveServer is a database service or container that did not respond while its data was being backed up. The server
 // may be stopped, starting, rejecting requeen's login, or in a crash loop.
-type SilentServer struct {
+type UnresponsiveServer struct {
 	Name string
 	// IsPresumed is true if no backup has recognised the workload as a database server. It is merely the only writer of
 	// a database's files, and may be a tool or a leftover container.
 	IsPresumed bool
 }
 
-// SilentServers returns the database servers that use the source of the new copy d, but did not respond while d was
+// UnresponsiveServers returns the database servers that use the source of the new copy d, but did not respond while d was
 // being made.
-func SilentServers(d state.BackupData, services []state.Application, earlier []state.Backup) (silent []SilentServer) {
+func UnresponsiveServers(d state.BackupData, services []state.Application, earlier []state.Backup) (silent []UnresponsiveServer) {
 	if d.Missing || d.IsLeftBehind || d.Durability.IsDisposable() {
 		return nil
 	}
@@ -34,12 +34,12 @@ func SilentServers(d state.BackupData, services []state.Application, earlier []s
 		if !slices.ContainsFunc(d.Databases, func(db state.Database) bool {
 			return db.Name == name && hasServerResponded(&d, db)
 		}) {
-			silent = append(silent, SilentServer{Name: name})
+			silent = append(silent, UnresponsiveServer{Name: name})
 		}
 	}
-	writer := d.PresumedServer(services)
+	writer := d.PresumedDatabaseServer(services)
 	if writer != "" && !slices.Contains(known, writer) && !runsPeriodically(state.FindApplication(services, writer)) {
-		silent = append(silent, SilentServer{Name: writer, IsPresumed: true})
+		silent = append(silent, UnresponsiveServer{Name: writer, IsPresumed: true})
 	}
 	return silent
 }

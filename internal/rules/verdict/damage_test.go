@@ -15,7 +15,7 @@ func TestDamageCostsOnlyItsApplication(t *testing.T) {
 	s, _, _ := shopAndBlog(t)
 	s.night()
 	newest := &s.backups[0]
-	ofShop := lists.Pointer(newest.Data, func(d *state.BackupData) bool { return d.Application == "shop" })
+	ofShop := lists.FindPointer(newest.Data, func(d *state.BackupData) bool { return d.Application == "shop" })
 	newest.AddDamage(state.Damage{Sources: []string{ofShop.ID()}})
 	if shop, blog := s.stateOf("shop"), s.stateOf("blog"); shop != verdict.AtRisk || blog != verdict.Protected {
 		t.Errorf("shop is %s, and blog is %s", shop, blog)

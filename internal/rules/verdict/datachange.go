@@ -33,7 +33,7 @@ func DataChanges(
 	}
 	l.newCopies = copies
 	for _, c := range l.newest.Changes {
-		if state.WithoutGaps(now, gaps, 0).Sub(state.WithoutGaps(c.At, gaps, 0)) >= state.ChangeRetention {
+		if state.TimeWithoutGaps(now, gaps, 0).Sub(state.TimeWithoutGaps(c.At, gaps, 0)) >= state.DataChangeRetention {
 			c.Before = ""
 		}
 		if c.Before != "" || now.Sub(c.SeenAt) < recurrenceSpan {
@@ -51,7 +51,7 @@ func DataChanges(
 	}
 	for _, was := range l.newest.Data {
 		good := l.goodBySource[was.ID()]
-		d := lists.Pointer(copies, func(d *state.BackupData) bool { return d.ID() == was.ID() })
+		d := lists.FindPointer(copies, func(d *state.BackupData) bool { return d.ID() == was.ID() })
 		isReplaced := slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Replaces == was.ID() })
 		if len(good) == 0 || isReplaced || was.IsLeftBehind {
 			continue
@@ -114,7 +114,7 @@ func (l *changeLog) add(before pastCopy, c state.DataChange) {
 // matchRecurringDrop reports whether a drop from had to left resembles an earlier drop of the same table or path. If
 // so, it sets SeenAt of the earlier drop to now.
 func (l *changeLog) matchRecurringDrop(source, part string, had, left, margin int64) bool {
-	earlier := lists.Pointer(l.list, func(o *state.DataChange) bool {
+	earlier := lists.FindPointer(l.list, func(o *state.DataChange) bool {
 		isAlike := had <= o.Had*10 && left*2 >= o.Left && left <= o.Left*4+margin
 		return o.Source == source && o.Part == part && isAlike && !o.WasRestored
 	})
@@ -129,7 +129,7 @@ func (l *changeLog) matchRecurringDrop(source, part string, had, left, margin in
 func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
 	for _, was := range c.Contents {
 		if now := d.ContentsLike(was); now != nil {
-			list := lists.Filter(dropsAndRenames(was, *now, false), func(o Drop) bool {
+			list := lists.Filter(dropsAndRenames(was, *now, false), func(o RowDrop) bool {
 				if o.MayBeRenamed && !o.IsGone {
 					return false
 				}
@@ -140,7 +140,7 @@ func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
 				mayBeAccident := o.IsGone && earlierDrops < 2
 				return !hasAlarm && (mayBeAccident || !l.matchRecurringDrop(d.ID(), o.Was.Mark, o.Was.Rows, o.Left, minRowsLost))
 			})
-			isNotable := func(o Drop) bool { return isLargeRowLoss(list) || o.IsGone && o.Was.Rows >= minSteadyTableRows }
+			isNotable := func(o RowDrop) bool { return isLargeRowLoss(list) || o.IsGone && o.Was.Rows >= minSteadyTableRows }
 			for _, o := range lists.Filter(list, isNotable) {
 				l.add(c, state.DataChange{
 					Kind: state.RowsPurged, Part: o.Was.Mark, Text: o.describe(*now),
@@ -178,14 +178,14 @@ func (l *changeLog) addRowAndSizeDrops(c pastCopy, d *state.BackupData) {
 	}
 }
 
-// NoteApplications records the deployed applications in the new manifest b, and adds a change for each application that
+// RecordApplications records the deployed applications in the new manifest b, and adds a change for each application that
 // has been removed and has no such change yet. A new application with the image of a removed one counts as a rename.
-func NoteApplications(b *state.Backup, services []state.Application, hasFoundData bool, earlier []state.Backup) {
+func RecordApplications(b *state.Backup, services []state.Application, hasFoundData bool, earlier []state.Backup) {
 	b.Applications = map[string]string{}
 	for _, a := range services {
 		name := cmp.Or(a.Stack, a.Name)
 		isLongRunning := !a.IsJob() && !a.Finished
-		if isLongRunning && !a.Excluded && state.Includes(b.Only, name) {
+		if isLongRunning && !a.Excluded && state.IncludesApplication(b.Only, name) {
 			b.Applications[name] = imageName(a.Image)
 		}
 	}
@@ -240,9 +240,9 @@ func hasDurableData(d *state.BackupData) bool {
 // isContinuedBy reports whether the new copy o continues the earlier copy d: o is in use, and is of the same volume or
 // of a directory that contains the same files.
 func isContinuedBy(d *state.BackupData, o state.BackupData) bool {
-	subject := state.SourceSubject(d.Name)
-	isAround := d.Kind == state.DataDirectory && o.Path != "" && state.Within(subject, o.Path)
-	isSame := state.SourceSubject(o.Name) == subject || o.Volume == subject
+	subject := state.SourceVolumeOrPath(d.Name)
+	isAround := d.Kind == state.DataDirectory && o.Path != "" && state.IsPathWithin(subject, o.Path)
+	isSame := state.SourceVolumeOrPath(o.Name) == subject || o.Volume == subject
 	return o.Kind == d.Kind && !o.Unused && (isSame || isAround)
 }
 

@@ -17,24 +17,24 @@ const minTimeToStartDrill = 15 * time.Second
 // maxBudgetDaysPerDrill is how many days' worth of the drill budget a single drill may use.
 const maxBudgetDaysPerDrill = 7
 
-// Turn describes the application that a schedule should drill next, and the limits of that drill.
-type Turn struct {
-	Application string
-	Bytes       int64
-	MostBytes   int64 // a larger application is not drilled, and its result is "not judged"
-	Limit       time.Duration
-	Timeout     string // the reason to record if the drill exceeds Limit
-	Proved      string // the fingerprint from the application's last drill, if that drill passed
-	Postpones   bool   // if the drill exceeds Limit, it is postponed and the application stays next in line
+// ScheduledDrill describes the application that a schedule should drill next, and the limits of that drill.
+type ScheduledDrill struct {
+	Application        string
+	Bytes              int64
+	MaxBytes           int64 // a larger application is not drilled, and its result is "not judged"
+	Limit              time.Duration
+	TimeoutReason      string // the reason to record if the drill exceeds Limit
+	PassedFingerprint  string // the fingerprint from the application's last drill, if that drill passed
+	PostponesOnTimeout bool   // if the drill exceeds Limit, it is postponed and the application stays next in line
 }
 
-// NextTurn returns the application that a block's schedule should drill now. found is false if no drill is due or
+// NextDrill returns the application that a block's schedule should drill now. found is false if no drill is due or
 // today's budget is used up. A drill that exceeds the daily budget is charged to the following days. Each application
 // is drilled at most once a day, whatever the result. hasChanged reports whether an application differs from the
 // fingerprint of its last drill.
-func (r Report) NextTurn(
+func (r Report) NextDrill(
 	cfg *schema.Config, st *state.State, block string, now, end time.Time, hasChanged func(last state.Proof) bool,
-) (_ Turn, found bool) {
+) (_ ScheduledDrill, found bool) {
 	all, budget := allDrillResults(st, now), cfg.Backup(block).DrillBudget
 	midnight := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
 	dayBytes := budget.Gigabytes * 1e9
@@ -52,30 +52,30 @@ func (r Report) NextTurn(
 		hasBackup := a.State == Protected || a.State == AtRisk
 		isInBackup := a.isDeployed && slices.Contains(r.applicationsByBlock[block], a.Name) && hasBackup
 		record := drillRecordOf(all, a.Name)
-		isSettled := record.last.Result == state.Proved || record.hasRepeatedResult && record.alarmReason() == ""
+		isSettled := record.last.Result == state.ProofPassed || record.hasRepeatedResult && record.alarmReason() == ""
 		isDue := !isSettled || record.last.At.Add(budget.Interval()).Before(midnight.Add(oneDay)) || hasChanged(record.last)
 		isEligible := isInBackup && !isDrillExcluded(cfg, a.Name)
 		return isEligible && a.Drills.At.Before(midnight) && isDue
 	})
 	limit := min(maxBudgetDaysPerDrill*budget.Time, end.Sub(now))
 	if len(waiting) == 0 || min(timeLeft, limit) < minTimeToStartDrill {
-		return Turn{}, false
+		return ScheduledDrill{}, false
 	}
 	a := slices.MinFunc(waiting, func(a, b Application) int {
 		byWait := drillRecordOf(all, a.Name).queuedSince().Compare(drillRecordOf(all, b.Name).queuedSince())
 		return cmp.Or(byWait, cmp.Compare(a.Bytes, b.Bytes))
 	})
-	t := Turn{
-		Application: a.Name, Bytes: a.Bytes, MostBytes: maxBudgetDaysPerDrill * dayBytes, Limit: limit,
-		Postpones: !isFirst && limit < maxBudgetDaysPerDrill*budget.Time,
-		Timeout: "it needs more than " + words.Span(limit) +
+	t := ScheduledDrill{
+		Application: a.Name, Bytes: a.Bytes, MaxBytes: maxBudgetDaysPerDrill * dayBytes, Limit: limit,
+		PostponesOnTimeout: !isFirst && limit < maxBudgetDaysPerDrill*budget.Time,
+		TimeoutReason: "it needs more than " + words.Span(limit) +
 			" (a drill may use a week's time_per_day, and must end before the next backup)",
 	}
-	if last := drillRecordOf(all, a.Name).last; last.Result == state.Proved {
-		t.Proved = last.Fingerprint
+	if last := drillRecordOf(all, a.Name).last; last.Result == state.ProofPassed {
+		t.PassedFingerprint = last.Fingerprint
 	}
 	// An application that exceeds the rest of today's budget goes first on another day.
-	return t, a.Bytes > t.MostBytes || min(a.Bytes, dayBytes) <= bytesLeft
+	return t, a.Bytes > t.MaxBytes || min(a.Bytes, dayBytes) <= bytesLeft
 }
 
 // queuedSince returns the time by which applications are queued for drills, normally that of the last drill. A first

@@ -9,9 +9,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Drop describes a database table that has lost most of its rows between two counts. All commands detect lost rows with
+// RowDrop describes a database table that has lost most of its rows between two counts. All commands detect lost rows with
 // Drops.
-type Drop struct {
+type RowDrop struct {
 	Was    state.Table // the table at the earlier count
 	Left   int64       // the number of rows that remain
 	IsGone bool        // the table no longer exists
@@ -19,16 +19,16 @@ type Drop struct {
 	MayBeRenamed bool
 }
 
-// Drops compares two row counts of a database, and returns the tables that have lost most of their rows. Sessions,
+// FindRowDrops compares two row counts of a database, and returns the tables that have lost most of their rows. Sessions,
 // caches, renamed tables and expired partitions are ignored.
-func Drops(was, now state.Contents) []Drop { return dropsWithoutRenames(was, now, false) }
+func FindRowDrops(was, now state.Contents) []RowDrop { return dropsWithoutRenames(was, now, false) }
 
-func dropsWithoutRenames(was, now state.Contents, isReported bool) []Drop {
-	return lists.Filter(dropsAndRenames(was, now, isReported), func(d Drop) bool { return !d.MayBeRenamed })
+func dropsWithoutRenames(was, now state.Contents, isReported bool) []RowDrop {
+	return lists.Filter(dropsAndRenames(was, now, isReported), func(d RowDrop) bool { return !d.MayBeRenamed })
 }
 
-func dropsAndRenames(was, now state.Contents, isReported bool) (list []Drop) {
-	if database.Named(now.Kind).IsCache && transientStoreName.MatchString(now.Name) {
+func dropsAndRenames(was, now state.Contents, isReported bool) (list []RowDrop) {
+	if database.KindByName(now.Kind).IsCache && transientStoreName.MatchString(now.Name) {
 		return nil
 	}
 	before, after := was.Index(), now.Index()
@@ -54,15 +54,15 @@ func dropsAndRenames(was, now state.Contents, isReported bool) (list []Drop) {
 		if at >= 0 {
 			added = slices.Delete(added, at, at+1)
 		}
-		list = append(list, Drop{old, left, isGone, at >= 0})
+		list = append(list, RowDrop{old, left, isGone, at >= 0})
 	}
 	return list
 }
 
 // isLargeRowLoss reports whether the drops together have lost enough rows to be worth a warning.
-func isLargeRowLoss(list []Drop) bool { return rowsLost(list) >= minRowsLost }
+func isLargeRowLoss(list []RowDrop) bool { return rowsLost(list) >= minRowsLost }
 
-func rowsLost(list []Drop) (sum int64) {
+func rowsLost(list []RowDrop) (sum int64) {
 	for _, d := range list {
 		sum += d.Was.Rows - d.Left
 	}
@@ -70,9 +70,9 @@ func rowsLost(list []Drop) (sum int64) {
 }
 
 // describe describes the drop in the database in. The text is stored in a manifest, so it does not name the table.
-func (d Drop) describe(in state.Contents) string {
+func (d RowDrop) describe(in state.Contents) string {
 	switch {
-	case database.Named(in.Kind).IsCache:
+	case database.KindByName(in.Kind).IsCache:
 		return fmt.Sprintf("has %d of %s keys left in %s", d.Left, d.Was.RowsWords(), in.Words())
 	case d.MayBeRenamed:
 		return fmt.Sprintf("has lost a table with %s rows in %s, unless that was renamed: one of about its size is new",

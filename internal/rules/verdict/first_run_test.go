@@ -43,7 +43,7 @@ func TestARemovedApplicationIsReportedByOneMachine(t *testing.T) {
 	s := newServer(t)
 	s.deploy("blog", "w1", false, 500, 50<<20)
 	s.deploy("shop", "w1", false, 500, 50<<20)
-	schedule := s.night().After
+	schedule := s.night().NextHistory
 	s.applications, s.history = s.applications[:1], verdict.History{}
 	if sent := s.runAfter(time.Hour).Warnings; len(sent) != 1 {
 		t.Fatalf("the workstation sends %+v", sent)
@@ -52,9 +52,9 @@ func TestARemovedApplicationIsReportedByOneMachine(t *testing.T) {
 	s.backups[0].ScheduledOn = "m1"
 	r, _ := s.verdict()
 	block := s.cfg.Backups[0].Name
-	run := verdict.Night{Block: block, Report: r, Warnings: r.Changes(block), Now: s.now}
+	run := verdict.RunResult{Block: block, Report: r, Warnings: r.Changes(block), Now: s.now}
 	for machine, history := range map[string]verdict.History{"the schedule": schedule, "a rebuilt host": {}} {
-		if sent := run.News(history).Warnings; len(run.Warnings) != 1 || len(sent) > 0 {
+		if sent := run.CompareWithHistory(history).Warnings; len(run.Warnings) != 1 || len(sent) > 0 {
 			t.Errorf("%s sends %+v of %+v", machine, sent, run.Warnings)
 		}
 	}

@@ -23,7 +23,7 @@ const (
 	DatabaseWithoutVolume Kind = "homeless"   // a database's files are in no volume or bind mount
 	UncheckedNode         Kind = "unchecked"  // the node's data can't be observed now
 	Suspect               Kind = "suspect"    // the newest copy has lost data since the last good one
-	Away                  Kind = "away"       // a service runs without its data
+	Misplaced             Kind = "away"       // a service runs without its data
 	Damaged               Kind = "damaged"    // the repository has lost part of the newest copy
 	NewDamage             Kind = "damage"     // this run found damage; the repository and node are appended to the kind
 	OldDamage             Kind = "old damage" // earlier backups have damaged sources
@@ -108,7 +108,7 @@ func (f Flaw) Keys() []string {
 
 // mergeFlaws combines flaws that have the same cause into one, and returns the result sorted with the most severe first.
 func mergeFlaws(all []Flaw) (list []Flaw) {
-	for _, group := range words.Alike(all, func(f Flaw) string {
+	for _, group := range words.GroupBy(all, func(f Flaw) string {
 		return fmt.Sprint(f.Kind, f.State, f.Block, f.Node, f.IsNotice, f.cause, f.remedy)
 	}) {
 		f := group[0]

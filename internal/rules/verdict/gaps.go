@@ -12,7 +12,7 @@ func (f Flaw) IsBackupGap() bool {
 // applications, and those decide instead of the block.
 func (f Flaw) Concerns(block string, only []string) bool {
 	if len(only) > 0 {
-		return state.Includes(only, f.Applications...)
+		return state.IncludesApplication(only, f.Applications...)
 	}
 	return f.Block == block
 }

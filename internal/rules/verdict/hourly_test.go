@@ -11,7 +11,7 @@ import (
 )
 
 // hour plays the next run of the block that init -schedule hourly writes. Its timer is a second late each time.
-func (s *server) hour() verdict.News {
+func (s *server) hour() verdict.Notification {
 	block := &s.cfg.Backups[0]
 	block.MaxAge, block.Keep = 2*time.Hour, &schema.Keep{Last: 3, Hourly: 24, Daily: 7, Weekly: 4, Monthly: 6}
 	return s.runAfter(time.Second)
@@ -28,7 +28,7 @@ func TestALossOver24RunsIsReported(t *testing.T) {
 			for run := range 24 {
 				lose(shop.data(), blog.data())
 				news := s.hour()
-				if warnings = append(warnings, news.Warnings...); run < 12 && news.IsDue || !news.IsWhole() {
+				if warnings = append(warnings, news.Warnings...); run < 12 && news.IsDue || !news.ShouldSendHeartbeat() {
 					t.Fatalf("run %d reports %+v", run, news.Flaws)
 				}
 			}

@@ -21,7 +21,7 @@ const (
 
 // Message returns the title and the body lines of the notification for a backup run. New flaws, new warnings and solved
 // problems come first, followed by a few flaws that were reported earlier.
-func (n News) Message() (title string, lines []string) {
+func (n Notification) Message() (title string, lines []string) {
 	add := func(flaws []Flaw) {
 		for _, f := range flaws {
 			text := truncateToSentences(f.Text(), f)
@@ -40,7 +40,7 @@ func (n News) Message() (title string, lines []string) {
 		}
 		lines = append(append(lines, w.Text), remedyLines(w.Remedy)...)
 	}
-	damage := lists.Pointer(n.Report.Flaws, func(f *Flaw) bool { return f.Kind == OldDamage && f.Block == n.Block })
+	damage := lists.FindPointer(n.Report.Flaws, func(f *Flaw) bool { return f.Kind == OldDamage && f.Block == n.Block })
 	ended := lists.AppendNew(nil, lists.Map(n.Ended, func(t Trouble) string { return t.Text })...)
 	for _, text := range ended {
 		lasts := damage != nil && slices.ContainsFunc(n.Ended, func(t Trouble) bool { return t.Text == text && t.isDamage })
@@ -83,7 +83,7 @@ func remedyLines(remedy string) (lines []string) {
 	return lines
 }
 
-func (n News) successTitle() string {
+func (n Notification) successTitle() string {
 	if again := n.applicationsProtectedAgain(); len(again) > 0 {
 		return words.Few(again, maxListedNames) + " " + words.Plural(len(again), "is", "are") + " protected again"
 	}
@@ -95,13 +95,13 @@ func (n News) successTitle() string {
 
 // lastGoodBackupLine returns the notification line with the age of the last good backup of a flaw's applications, or ""
 // for a flaw of a repository.
-func (n News) lastGoodBackupLine(f Flaw) string {
+func (n Notification) lastGoodBackupLine(f Flaw) string {
 	at := cmp.Or(f.lastGood, n.Report.AsOf(f.Applications))
 	switch {
 	case f.State == "":
 		return ""
 	case len(f.Applications) == 0 || n.Report.unreadableBlocks[n.Block]:
-		at = n.After.LastGood
+		at = n.NextHistory.LastGood
 	}
 	if at.IsZero() {
 		return "Last good backup: none with all " + words.Plural(max(len(f.Applications), 1), "its", "their") + " data."

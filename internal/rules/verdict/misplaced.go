@@ -27,10 +27,10 @@ func (j *judge) checkMisplacedServices() {
 				Sources: []string{h.ID}, cause: cause, remedy: "To see both copies, and how to choose: requeen status",
 			})
 		}
-		for _, d := range h.Faulty {
+		for _, d := range h.FaultyDirectories {
 			if isReported := d.Fault == state.DirectoryReplaced && AreSourcesSuspect(j.flaws, []string{h.ID}); !isReported {
 				j.addMisplacedFlaw(a, Flaw{Sources: []string{h.ID},
-					cause:  a.Name + " " + cluster.FaultText(d.Fault, sourcesPlaceholder, d.Node),
+					cause:  a.Name + " " + cluster.DescribeDirectoryFault(d.Fault, sourcesPlaceholder, d.Node),
 					remedy: "To see how to get its data back: requeen status", keySuffix: keySuffix})
 				break
 			}
@@ -46,20 +46,20 @@ func (j *judge) describeUseOfOtherCopy(a *state.Application, h cluster.Home) str
 	}
 	membership := j.Cluster.Membership
 	isCopiedByHand := func() bool {
-		return j.Cluster.History.IsCopiedByHand(h.ID, membership.NodeOfHost(h.Hosts[0]), membership.NodeOfHost(h.Away[0]))
+		return j.Cluster.History.IsCopiedByHand(h.ID, membership.NodeOfHost(h.Hosts[0]), membership.NodeOfHost(h.MisplacedHosts[0]))
 	}
 	switch {
 	case !a.Ran():
-	case len(h.Away) == 1 && len(h.Hosts) > 0 && isCopiedByHand():
+	case len(h.MisplacedHosts) == 1 && len(h.Hosts) > 0 && isCopiedByHand():
 		return fmt.Sprintf("%s runs on %s with a copy of %s, but the home of that data is %s",
-			a.Name, names(h.Away), sourcesPlaceholder, names(h.Hosts))
-	case len(h.Away) > 0:
-		return fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.Away), sourcesPlaceholder, names(h.Hosts))
+			a.Name, names(h.MisplacedHosts), sourcesPlaceholder, names(h.Hosts))
+	case len(h.MisplacedHosts) > 0:
+		return fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.MisplacedHosts), sourcesPlaceholder, names(h.Hosts))
 	case h.MayBeMirrored():
-		return a.Name + " " + cluster.MirrorText(sourcesPlaceholder, names(h.LeftHosts()))
-	case len(h.Left) > 0:
+		return a.Name + " " + cluster.DescribeUnexplainedWrites(sourcesPlaceholder, names(h.ConflictingHosts()))
+	case len(h.ConflictingCopies) > 0:
 		return fmt.Sprintf("%s is back on %s, without the writes to %s that it has made on %s",
-			a.Name, cmp.Or(names(h.Hosts), "its share"), sourcesPlaceholder, names(h.LeftHosts()))
+			a.Name, cmp.Or(names(h.Hosts), "its share"), sourcesPlaceholder, names(h.ConflictingHosts()))
 	}
 	return ""
 }
@@ -69,7 +69,7 @@ func (j *judge) addMisplacedFlaw(a *state.Application, f Flaw) {
 	application := cmp.Or(a.Stack, a.Name)
 	for _, n := range j.Needs {
 		if slices.Contains(j.applicationsByBlock[n.Block.Name], application) {
-			f.Kind, f.State, f.Code = Away, AtRisk, diag.DataLeftBehind
+			f.Kind, f.State, f.Code = Misplaced, AtRisk, diag.DataLeftBehind
 			f.Applications, f.Block = []string{application}, n.Block.Name
 			j.flaws = append(j.flaws, f)
 		}

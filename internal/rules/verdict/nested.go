@@ -13,7 +13,7 @@ import (
 // sources, which are now backed up separately. It returns d with the sizes of those sources added. ok is false if one
 // of them was not measured.
 func (h copyHistory) withNewlyNestedSizes(d, earlier *state.BackupData) (_ *state.BackupData, ok bool) {
-	moved := lists.Filter(d.NestedPaths(), func(dir string) bool { return !state.WithinAny(dir, earlier.NestedPaths()) })
+	moved := lists.Filter(d.NestedPaths(), func(dir string) bool { return !state.IsPathWithinAny(dir, earlier.NestedPaths()) })
 	if len(moved) == 0 {
 		return d, true
 	}
@@ -36,7 +36,7 @@ func (h copyHistory) withNewlyNestedSizes(d, earlier *state.BackupData) (_ *stat
 // directory: its databases, but not its size. The result is nil if b has no such directory, or has a separate copy of
 // d.
 func copyWithinOuterDirectory(b *state.Backup, d state.BackupData) *state.BackupData {
-	outer := lists.Pointer(b.Data, func(o *state.BackupData) bool { return d.IsNestedIn(*o) && !o.Omits(d) })
+	outer := lists.FindPointer(b.Data, func(o *state.BackupData) bool { return d.IsNestedIn(*o) && !o.Omits(d) })
 	if outer == nil || b.Source(d.ID()) != nil {
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 // checkUnobservedNodes adds flaws for the applications on nodes whose data could not be observed, because the node is
 // undeclared or unreachable.
 func (j *judge) checkUnobservedNodes(n *cluster.Need, protections []cluster.Protection) {
-	for _, name := range j.Cluster.Sources.Inventory().Unchecked {
+	for _, name := range j.Cluster.Sources.Inventory().UnobservedNodes {
 		node := j.Cluster.Membership.Node(name)
 		f := Flaw{Kind: UndeclaredNode, Block: n.Block.Name, Code: diag.NodeNotChecked, Node: name,
 			cause: name + " is in the swarm, but not in the configuration", remedy: "To add it: requeen node add"}
@@ -36,7 +36,7 @@ func (j *judge) checkUnobservedNodes(n *cluster.Need, protections []cluster.Prot
 		}
 		var lacking []string
 		for _, p := range protections {
-			if p.Node == name && p.Unconnected && p.IsUnprotected() {
+			if p.Node == name && p.NodeLacksConnection && p.IsUnprotected() {
 				lacks := f
 				lacks.State, lacks.Sources = NotProtected, []string{p.ID()}
 				lacks.Applications = j.Cluster.Workloads.ApplicationsOf(p.Source)
@@ -117,9 +117,9 @@ func unreachableNodeRemedy(n *cluster.Node) string {
 	return remedy + " Then: requeen apply -backup"
 }
 
-// Unreached returns the flaw for a backup run that could not start because no manager's host was reachable. found is
+// UnreachableManagersFlaw returns the flaw for a backup run that could not start because no manager's host was reachable. found is
 // false if that was not the cause.
-func (r Report) Unreached(membership *cluster.Membership, block string) (f Flaw, found bool) {
+func (r Report) UnreachableManagersFlaw(membership *cluster.Membership, block string) (f Flaw, found bool) {
 	managers := lists.Filter(membership.Nodes, func(n *cluster.Node) bool {
 		return n.IsManager() && !n.Declared.Connection.None
 	})
@@ -127,14 +127,14 @@ func (r Report) Unreached(membership *cluster.Membership, block string) (f Flaw,
 	if len(managers) == 0 || slices.ContainsFunc(managers, mayBeReachable) {
 		return Flaw{}, false
 	}
-	f = r.Failed(block, words.Few(lists.Map(managers, describeUnreachableNode), maxListedNames),
+	f = r.FailedRunFlaw(block, words.Few(lists.Map(managers, describeUnreachableNode), maxListedNames),
 		unreachableNodeRemedy(managers[0]))
 	f.Code, f.Node = diag.HostUnreachable, managers[0].Declared.Name
 	return f, true
 }
 
-// Failed returns the flaw for a backup run that made no backup. The flaw affects all applications of the block.
-func (r Report) Failed(block, cause, remedy string) Flaw {
+// FailedRunFlaw returns the flaw for a backup run that made no backup. The flaw affects all applications of the block.
+func (r Report) FailedRunFlaw(block, cause, remedy string) Flaw {
 	return Flaw{
 		Kind: Overdue, State: NotProtected, Block: block, Applications: r.applicationsByBlock[block],
 		cause: cause, remedy: remedy,

@@ -11,7 +11,7 @@ import (
 // measuredOwnedPath returns the entry in d.Owned for a path inside a shared directory, or nil if the path is absent or
 // was not measured.
 func measuredOwnedPath(d *state.BackupData, path string) *state.OwnedPath {
-	return lists.Pointer(d.Owned, func(o *state.OwnedPath) bool { return o.Path == path && o.Lasting != nil })
+	return lists.FindPointer(d.Owned, func(o *state.OwnedPath) bool { return o.Path == path && o.Lasting != nil })
 }
 
 // applicationBytes returns how many bytes of a source belong to an application: the size of the paths that it owns or,
@@ -28,7 +28,7 @@ func applicationBytes(d *state.BackupData, application string) int64 {
 // totalSizeOfPaths returns the total files and bytes of the given paths in copy d, counting nested paths once. All
 // paths must have been measured in d.
 func totalSizeOfPaths(d *state.BackupData, paths []state.OwnedPath) (sum state.Lasting) {
-	for _, o := range state.Outermost(paths) {
+	for _, o := range state.OutermostPaths(paths) {
 		size := measuredOwnedPath(d, o.Path).Lasting
 		sum.Files, sum.Bytes = sum.Files+size.Files, sum.Bytes+size.Bytes
 	}
@@ -45,7 +45,7 @@ func detectFileLoss(d *state.BackupData, good, reported *state.BackupData, alarm
 	judge := func(dir string, was, now state.Lasting, isReported bool) string {
 		// A database shrinks when it is compacted. Its size matters only where other files may have been lost.
 		isOnlyDatabase := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
-			return db.Directory != "" && state.Below(db.Directory, dir) == "."
+			return db.Directory != "" && state.RelativePath(db.Directory, dir) == "."
 		})
 		if isJudgedByRows := isCounted && (isOnlyDatabase || now.Files >= was.Files); isJudgedByRows && !isReported {
 			return ""

@@ -52,7 +52,7 @@ func TestAQuickBackupCountsForNothingInItsBlock(t *testing.T) {
 		t.Error("a quick backup satisfies its block")
 	}
 	for night := range 14 {
-		if news := s.night(); news.IsDue || !news.IsWhole() || night == 10 && !s.has(first.ID) {
+		if news := s.night(); news.IsDue || !news.ShouldSendHeartbeat() || night == 10 && !s.has(first.ID) {
 			t.Fatalf("night %d: %+v, with %d backups", night, news.Flaws, len(s.backups))
 		}
 	}

@@ -40,14 +40,14 @@ func (d Drills) Text(when func(time.Time) string) string {
 	switch d.Result {
 	case state.ProofFailed:
 		text += "; failed " + when(d.At)
-	case state.NotJudged:
+	case state.ProofInconclusive:
 		text += "; not judged " + when(d.At)
 	}
 	return text
 }
 
-// Ago returns a function that formats a time relative to now, such as "3 days ago", for use with Drills.Text.
-func Ago(now time.Time) func(time.Time) string {
+// RelativeTimeFormatter returns a function that formats a time relative to now, such as "3 days ago", for use with Drills.Text.
+func RelativeTimeFormatter(now time.Time) func(time.Time) string {
 	return func(at time.Time) string {
 		if age := now.Sub(at); age >= 2*oneDay {
 			return words.RoundSpan(age.Truncate(oneDay)) + " ago"
@@ -91,7 +91,7 @@ func drillRecordOf(all []state.Proof, application string) (r drillRecord) {
 		})
 		r.hasRepeatedResult = p.Result == r.last.Result && min(p.Bytes, r.last.Bytes) > 0
 		switch r.last = p; p.Result {
-		case state.Proved:
+		case state.ProofPassed:
 			r.lastPassed, r.failures = p, nil
 		case state.ProofFailed:
 			r.failures = slices.Insert(r.failures, 0, p)

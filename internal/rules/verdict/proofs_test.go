@@ -21,7 +21,7 @@ func (s *server) withProofs(proofs []state.Proof) (verdict.Report, *cluster.Clus
 func TestWhichDrillsAreAlarms(t *testing.T) {
 	s, _, _ := shopAndBlog(t)
 	block := &s.cfg.Backups[0]
-	results := map[rune]string{'p': state.Proved, 'f': state.ProofFailed, 'F': state.ProofFailed, 'n': state.NotJudged}
+	results := map[rune]string{'p': state.ProofPassed, 'f': state.ProofFailed, 'F': state.ProofFailed, 'n': state.ProofInconclusive}
 	after := func(days string) verdict.Report { // F is a certain failure
 		var proofs []state.Proof
 		for i, c := range days {
@@ -35,7 +35,7 @@ func TestWhichDrillsAreAlarms(t *testing.T) {
 			t.Errorf("%s: %+v", days, got)
 		}
 	}
-	if got := after("pn").Applications[1].Drills.Text(verdict.Ago(s.now)); got != "proved 3 days ago: 2 tables, back in 14 s; not judged 2 days ago" {
+	if got := after("pn").Applications[1].Drills.Text(verdict.RelativeTimeFormatter(s.now)); got != "proved 3 days ago: 2 tables, back in 14 s; not judged 2 days ago" {
 		t.Error(got)
 	}
 	if block.DrillExclude = []string{"shop"}; len(after("F").Alarms(block.Name)) > 0 {
@@ -47,7 +47,7 @@ func TestALackOfOneBackupIsNoLastingAlarm(t *testing.T) {
 	s, _, _ := shopAndBlog(t)
 	lack := state.Proof{Application: "shop", Backup: "a", At: s.now.Add(-time.Hour), Result: state.ProofFailed, Certain: true, Incomplete: true, Reason: "volume.db is missing"}
 	for backup, want := range map[string]int{"a": 1, "b": 0} {
-		r, _ := s.withProofs([]state.Proof{lack, {Application: "shop", Backup: backup, At: s.now, Result: state.NotJudged}})
+		r, _ := s.withProofs([]state.Proof{lack, {Application: "shop", Backup: backup, At: s.now, Result: state.ProofInconclusive}})
 		if got := r.Alarms(s.cfg.Backups[0].Name); len(got) != want {
 			t.Errorf("%s: %+v", backup, got)
 		}
@@ -73,12 +73,12 @@ func TestNoApplicationHoldsUpTheDrillsOfOthers(t *testing.T) {
 			for run := range runsPerDay {
 				for now := s.now.Add(time.Duration(run) * time.Hour); ; now = now.Add(time.Second) {
 					r, c := s.withProofs(proofs)
-					turn, found := r.NextTurn(c.Declared, c.Observed, block.Name, now, now.Add(time.Hour), func(state.Proof) bool { return false })
+					turn, found := r.NextDrill(c.Declared, c.Observed, block.Name, now, now.Add(time.Hour), func(state.Proof) bool { return false })
 					if !found {
 						break
 					}
 					p := playDrill(turn, now)
-					if proofs = append(proofs, p); p.Result == state.Proved {
+					if proofs = append(proofs, p); p.Result == state.ProofPassed {
 						proved[p.Application] = true
 					}
 					if days := now.Sub(began) / (24 * time.Hour); spent >= days*5*time.Minute || bytes > int64(days)*1e9 || len(proofs) > 400 {
@@ -98,7 +98,7 @@ func TestWhenAnApplicationIsDrilledAgain(t *testing.T) {
 	s, _, _ := shopAndBlog(t)
 	block := &s.cfg.Backups[0]
 	block.DrillExclude = []string{"blog"}
-	results := map[rune]string{'p': state.Proved, 'f': state.ProofFailed, 'n': state.NotJudged}
+	results := map[rune]string{'p': state.ProofPassed, 'f': state.ProofFailed, 'n': state.ProofInconclusive}
 	for _, c := range []struct {
 		history    string
 		hasChanged bool
@@ -115,23 +115,23 @@ func TestWhenAnApplicationIsDrilledAgain(t *testing.T) {
 				proofs = append(proofs, state.Proof{Application: "shop", At: s.now.AddDate(0, 0, i+1-len(c.history)-age), Result: results[result], Bytes: 1, Fingerprint: "a"})
 			}
 			r, joined := s.withProofs(proofs)
-			turn, found := r.NextTurn(joined.Declared, joined.Observed, block.Name, s.now, s.now.Add(time.Hour), func(state.Proof) bool { return c.hasChanged })
-			if found != (age == c.days) || (turn.Proved == "a") != (found && c.history == "p") {
+			turn, found := r.NextDrill(joined.Declared, joined.Observed, block.Name, s.now, s.now.Add(time.Hour), func(state.Proof) bool { return c.hasChanged })
+			if found != (age == c.days) || (turn.PassedFingerprint == "a") != (found && c.history == "p") {
 				t.Errorf("%+v after %d days: %+v, %v", c, age, turn, found)
 			}
 		}
 	}
 }
 
-func playDrill(turn verdict.Turn, now time.Time) state.Proof {
-	p := state.Proof{Application: turn.Application, At: now, Result: state.Proved, Spent: 45 * time.Second, Bytes: turn.Bytes}
+func playDrill(turn verdict.ScheduledDrill, now time.Time) state.Proof {
+	p := state.Proof{Application: turn.Application, At: now, Result: state.ProofPassed, Spent: 45 * time.Second, Bytes: turn.Bytes}
 	switch {
 	case p.Application == "large" && turn.Limit > 8*time.Minute:
 		p.Spent = 8 * time.Minute
 	case p.Application == "slow" || p.Application == "large" || p.Spent > turn.Limit:
-		p.Result, p.Reason, p.Spent, p.Postponed = state.NotJudged, turn.Timeout, turn.Limit, turn.Postpones
+		p.Result, p.Reason, p.Spent, p.Postponed = state.ProofInconclusive, turn.TimeoutReason, turn.Limit, turn.PostponesOnTimeout
 	case p.Application == "privileged":
-		p.Result = state.NotJudged
+		p.Result = state.ProofInconclusive
 	case p.Application == "broken":
 		p.Result, p.Certain = state.ProofFailed, true
 	}

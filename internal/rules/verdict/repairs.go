@@ -63,7 +63,7 @@ func (j *judge) isRepaired(n *cluster.Need, c state.DataChange, h copyHistory) b
 // isAbandonedSourceUsedAgain reports whether the application of change c again mounts the source that it had abandoned.
 func (j *judge) isAbandonedSourceUsedAgain(n *cluster.Need, c state.DataChange) bool {
 	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
-		isSame := state.SourceSubject(s.ID()) == state.SourceSubject(c.Source)
+		isSame := state.SourceVolumeOrPath(s.ID()) == state.SourceVolumeOrPath(c.Source)
 		return isSame && slices.Contains(s.Applications, c.Application) && !j.Cluster.Workloads.IsSourceUnused(s)
 	})
 }
@@ -169,7 +169,7 @@ func (l dataLoss) isInUseIn(b *state.Backup) bool {
 // isInUseBy reports whether d is a copy of the source of change c, made while the change's application was using that
 // source.
 func isInUseBy(d *state.BackupData, c state.DataChange) bool {
-	isSame := state.SourceSubject(d.ID()) == state.SourceSubject(c.Source)
+	isSame := state.SourceVolumeOrPath(d.ID()) == state.SourceVolumeOrPath(c.Source)
 	isInUse := !d.Unused && !d.Missing
 	return isSame && isInUse && slices.Contains(applicationsOf(d), c.Application)
 }

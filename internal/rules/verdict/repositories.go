@@ -26,7 +26,7 @@ func (j *judge) checkRetentionAndFreeSpace(n *cluster.Need) {
 			remedy: "To delete old backups, " + fmt.Sprintf(addKeep, n.Block.Name)})
 	}
 	for _, r := range n.Places {
-		size := n.UsualSize(r)
+		size := n.UsualBackupSize(r)
 		if r.Room == nil || size == 0 {
 			continue
 		}

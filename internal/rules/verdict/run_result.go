@@ -11,39 +11,39 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Night is the result of one run of a backup block, from which notifications and the heartbeat are derived.
-type Night struct {
+// RunResult is the result of one run of a backup block, from which notifications and the heartbeat are derived.
+type RunResult struct {
 	Cluster, Block string
 	Report         Report
 	Flaws          []Flaw // the block's flaws that raise an alarm, and the failures of the run itself
 	// Warnings are sent only once. They raise no alarm, and no notification is sent when they end.
 	Warnings []state.Problem
-	// Unjudged is true if the run made no backup, and therefore can't tell whether earlier flaws have been fixed.
-	Unjudged bool
+	// MadeNoBackup is true if the run made no backup, and therefore can't tell whether earlier flaws have been fixed.
+	MadeNoBackup bool
 	// IsSkipped is true if the run was skipped because a fresh backup exists. Suspect data may have been restored since
 	// that backup, so it triggers no notification.
 	IsSkipped bool
 	Now       time.Time
 }
 
-// Other returns a flaw that affects no particular application. name becomes its Kind, and must stay the same from one
+// NewGeneralFlaw returns a flaw that affects no particular application. name becomes its Kind, and must stay the same from one
 // backup run to the next.
-func Other(name, block, cause, remedy string) Flaw {
+func NewGeneralFlaw(name, block, cause, remedy string) Flaw {
 	return Flaw{Kind: Kind(name), Block: block, cause: cause, remedy: remedy}
 }
 
-// Unloaded returns the result of a backup run that could not load its configuration. The affected applications are then
+// ResultOfConfigFailure returns the result of a backup run that could not load its configuration. The affected applications are then
 // known only from the History of earlier runs.
-func Unloaded(cluster, block, cause, remedy string, now time.Time) Night {
+func ResultOfConfigFailure(cluster, block, cause, remedy string, now time.Time) RunResult {
 	r := Report{unreadableBlocks: map[string]bool{block: true}}
-	flaws := []Flaw{r.Failed(block, cause, remedy)}
-	return Night{Cluster: cluster, Block: block, Report: r, Flaws: flaws, Unjudged: true, Now: now}
+	flaws := []Flaw{r.FailedRunFlaw(block, cause, remedy)}
+	return RunResult{Cluster: cluster, Block: block, Report: r, Flaws: flaws, MadeNoBackup: true, Now: now}
 }
 
-// IsWhole reports whether the run was able to check the backups, no application has a flaw, and no backup has vanished.
+// ShouldSendHeartbeat reports whether the run was able to check the backups, no application has a flaw, and no backup has vanished.
 // The heartbeat is sent only in that case.
-func (n Night) IsWhole() bool {
-	return !n.Unjudged && !slices.ContainsFunc(n.Flaws, func(f Flaw) bool { return f.State != "" || f.Kind == Vanished })
+func (n RunResult) ShouldSendHeartbeat() bool {
+	return !n.MadeNoBackup && !slices.ContainsFunc(n.Flaws, func(f Flaw) bool { return f.State != "" || f.Kind == Vanished })
 }
 
 // History is the notification state that each run of a backup block stores on its machine for the next run.
@@ -83,36 +83,36 @@ func (t Trouble) isNotificationDue(now time.Time) bool {
 	return now.Sub(t.ReportedAt) >= silence || now.Before(t.ReportedAt)
 }
 
-// News is the result of a backup run compared with what earlier runs have already reported. It determines whether a
+// Notification is the result of a backup run compared with what earlier runs have already reported. It determines whether a
 // notification is sent, and its content.
-type News struct {
-	Night
+type Notification struct {
+	RunResult
 	// IsDue is true if a notification should be sent, because a flaw is new, needs a reminder or has ended, or because
 	// a warning is new.
 	IsDue bool
 	Ended []Trouble // the problems that were reported earlier and no longer exist
-	// After is the history to store for the next run, provided that the notification is delivered.
-	After        History
+	// NextHistory is the history to store for the next run, provided that the notification is delivered.
+	NextHistory  History
 	newFlawCount int // the number of flaws at the start of Flaws that have never been reported
 }
 
-// News compares the run's result with the history of its backup block, and returns what has to be reported. The new
+// CompareWithHistory compares the run's result with the history of its backup block, and returns what has to be reported. The new
 // flaws come first in the result's Flaws.
-func (n Night) News(before History) News {
-	out := News{Night: n, After: History{Troubles: map[string]Trouble{}, Applications: n.Report.applicationsByBlock[n.Block]}}
-	if out.After.LastGood = n.Report.AsOf(out.After.Applications); len(out.After.Applications) == 0 {
-		out.After.LastGood = n.Report.newestBackupTimes[n.Block]
+func (n RunResult) CompareWithHistory(before History) Notification {
+	out := Notification{RunResult: n, NextHistory: History{Troubles: map[string]Trouble{}, Applications: n.Report.applicationsByBlock[n.Block]}}
+	if out.NextHistory.LastGood = n.Report.AsOf(out.NextHistory.Applications); len(out.NextHistory.Applications) == 0 {
+		out.NextHistory.LastGood = n.Report.newestBackupTimes[n.Block]
 	}
-	if n.Report.unreadableBlocks[n.Block] || n.Unjudged && len(out.After.Applications) == 0 {
-		out.After.Applications = before.Applications
+	if n.Report.unreadableBlocks[n.Block] || n.MadeNoBackup && len(out.NextHistory.Applications) == 0 {
+		out.NextHistory.Applications = before.Applications
 	}
 	if n.Report.unreadableBlocks[n.Block] {
-		out.After.LastGood = before.LastGood
+		out.NextHistory.LastGood = before.LastGood
 	}
 	var fresh, known []Flaw
 	for _, f := range n.Flaws {
 		if f.Kind == Overdue && len(f.Applications) == 0 {
-			f.Applications = out.After.Applications
+			f.Applications = out.NextHistory.Applications
 		}
 		isNew := false
 		for _, key := range f.Keys() {
@@ -123,7 +123,7 @@ func (n Night) News(before History) News {
 				out.IsDue = true
 			}
 			t.Text, t.Applications, t.Since = f.Reason(), f.Applications, cmp.Or(t.Since, n.Now)
-			out.After.Troubles[key] = t
+			out.NextHistory.Troubles[key] = t
 		}
 		if isNew {
 			fresh = append(fresh, f)
@@ -133,10 +133,10 @@ func (n Night) News(before History) News {
 	}
 	out.Flaws, out.newFlawCount = append(fresh, known...), len(fresh)
 	for _, key := range slices.Sorted(maps.Keys(before.Troubles)) {
-		switch _, lasts := out.After.Troubles[key]; {
+		switch _, lasts := out.NextHistory.Troubles[key]; {
 		case lasts:
-		case n.Unjudged:
-			out.After.Troubles[key] = before.Troubles[key]
+		case n.MadeNoBackup:
+			out.NextHistory.Troubles[key] = before.Troubles[key]
 		default:
 			t := before.Troubles[key]
 			t.isDamage = strings.HasPrefix(key, string(NewDamage)+" ")
@@ -144,13 +144,13 @@ func (n Night) News(before History) News {
 		}
 	}
 	if before.Trouble != "" && len(n.Flaws) == 0 {
-		out.Ended = append(out.Ended, Trouble{Text: "the problem from the last run", Applications: out.After.Applications})
+		out.Ended = append(out.Ended, Trouble{Text: "the problem from the last run", Applications: out.NextHistory.Applications})
 	}
 	hasNoEntries := len(before.Applications)+len(before.Troubles)+len(before.Warned) == 0
 	isFirstRunHere := before.LastGood.IsZero() && hasNoEntries
 	before.Warned = lists.AppendNew(slices.Clone(before.Warned), n.changesReportedElsewhere(isFirstRunHere)...)
 	out.Warnings = lists.Filter(n.Warnings, func(w state.Problem) bool { return !slices.Contains(before.Warned, w.Text) })
-	out.After.Warned = slices.Concat(before.Warned, lists.Map(out.Warnings, func(w state.Problem) string { return w.Text }))
+	out.NextHistory.Warned = slices.Concat(before.Warned, lists.Map(out.Warnings, func(w state.Problem) string { return w.Text }))
 	if out.IsDue = out.IsDue || len(out.Ended)+len(out.Warnings) > 0; out.IsDue {
 		out.markReported()
 	}
@@ -160,7 +160,7 @@ func (n Night) News(before History) News {
 // changesReportedElsewhere returns the texts of the data changes that a run on another machine has detected, and
 // therefore reported. A manual run may have had no way to notify. So what it has detected is sent again, except for the
 // removal of an application.
-func (n Night) changesReportedElsewhere(isFirstRunHere bool) (texts []string) {
+func (n RunResult) changesReportedElsewhere(isFirstRunHere bool) (texts []string) {
 	newestAt := n.Report.newestBackupTimes[n.Block]
 	for _, c := range n.Report.DatedChanges(n.Block) {
 		if c.At.Equal(newestAt) && !n.IsSkipped { // this run has detected the change
@@ -178,7 +178,7 @@ func (n Night) changesReportedElsewhere(isFirstRunHere bool) (texts []string) {
 
 // scheduleOfBackupAt returns the node whose schedule made the block's backup that was taken at a time. The result is ""
 // if that backup was made manually, or has been deleted.
-func (n Night) scheduleOfBackupAt(takenAt time.Time) string {
+func (n RunResult) scheduleOfBackupAt(takenAt time.Time) string {
 	for _, b := range n.Report.backupsByID {
 		if b.Backup == n.Block && b.TakenAt.Equal(takenAt) {
 			return b.ScheduledOn
@@ -187,20 +187,20 @@ func (n Night) scheduleOfBackupAt(takenAt time.Time) string {
 	return ""
 }
 
-func (n News) markReported() {
+func (n Notification) markReported() {
 	for _, f := range n.Flaws {
 		for _, key := range f.Keys() {
-			t := n.After.Troubles[key]
+			t := n.NextHistory.Troubles[key]
 			t.ReportedAt = n.Now
-			n.After.Troubles[key] = t
+			n.NextHistory.Troubles[key] = t
 		}
 	}
 }
 
-// Undelivered returns the history to store for the next run if the notification could not be delivered. That run then
+// HistoryIfUndelivered returns the history to store for the next run if the notification could not be delivered. That run then
 // reports the same new and ended problems again.
-func (n News) Undelivered(before History) History {
-	h := n.After
+func (n Notification) HistoryIfUndelivered(before History) History {
+	h := n.NextHistory
 	h.Troubles, h.Trouble, h.Warned = maps.Clone(h.Troubles), before.Trouble, before.Warned
 	for key, t := range h.Troubles {
 		t.ReportedAt = before.Troubles[key].ReportedAt
@@ -215,7 +215,7 @@ func (n News) Undelivered(before History) History {
 }
 
 // applicationsProtectedAgain returns the applications whose reported problems have ended and that are now protected.
-func (n News) applicationsProtectedAgain() (names []string) {
+func (n Notification) applicationsProtectedAgain() (names []string) {
 	for _, a := range n.Report.Applications {
 		wasAffected := func(t Trouble) bool { return slices.Contains(t.Applications, a.Name) }
 		if a.State == Protected && slices.ContainsFunc(n.Ended, wasAffected) {

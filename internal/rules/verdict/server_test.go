@@ -125,7 +125,7 @@ func (s *server) declare(worker string) {
 
 func (s *server) addWorkers(st *state.State) {
 	for _, name := range s.joined {
-		entry := *lists.Pointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == st.Host("w1").NodeID() })
+		entry := *lists.FindPointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == st.Host("w1").NodeID() })
 		entry.ID, entry.Hostname, entry.Addr = fmt.Sprintf("%025s", name), name, s.address(name)
 		st.Swarm.Nodes = append(st.Swarm.Nodes, entry)
 		if s.cfg.Node(name) != nil {
@@ -197,7 +197,7 @@ func (s *server) plan(in plan.Input) *plan.Plan {
 // read returns the copy of a source that a plan names.
 func (s *server) read(id string, source plan.DataSource) state.BackupData {
 	machine := source.Node
-	if host := lists.Pointer(s.observe().Hosts, func(h *state.Host) bool { return h.Name == source.Node }); host != nil && host.MachineID != "" {
+	if host := lists.FindPointer(s.observe().Hosts, func(h *state.Host) bool { return h.Name == source.Node }); host != nil && host.MachineID != "" {
 		machine = state.MachineMark(host.MachineID)
 	}
 	d := state.BackupData{Kind: source.Kind, Name: source.Name, Node: source.Node, Machine: machine, Found: true, Application: source.Application, Missing: source.LeftOut != "",
@@ -205,7 +205,7 @@ func (s *server) read(id string, source plan.DataSource) state.BackupData {
 	if d.Missing {
 		return d
 	}
-	a := *lists.Pointer(s.applications, func(a **application) bool { return (*a).volume == source.Volume })
+	a := *lists.FindPointer(s.applications, func(a **application) bool { return (*a).volume == source.Volume })
 	v := a.volumes[source.Node]
 	d.Object, d.Files, d.Bytes, d.Lasting = "data", v.files+1, v.bytes+v.logBytes, &state.Lasting{Files: v.files, Bytes: v.bytes, Old: min(v.oldFiles, v.files)}
 	d.TakenAt, d.Crashing = s.now, source.Crashing
@@ -255,7 +255,7 @@ func (s *server) backUpIn(block string, quick ...string) bool {
 	}
 	b.Data = verdict.MarkSuspect(b.Data, block, earlier, func(id string) bool { return slices.Contains(s.accepted, id) })
 	b.Changes = verdict.DataChanges(b.Data, block, earlier, s.now)
-	verdict.NoteApplications(&b, s.observe().Swarm.Applications, true, earlier)
+	verdict.RecordApplications(&b, s.observe().Swarm.Applications, true, earlier)
 	verdict.MarkRepairs(&b, b.Data, earlier)
 	b.Omitted = &state.BackupOmissions{NotChecked: p.NotChecked}
 	s.homes, s.givenUp = cluster.Join(s.cfg, s.observe()).Homes.All().Record(), nil
@@ -269,23 +269,23 @@ func (s *server) verdict() (verdict.Report, *cluster.Cluster) {
 }
 
 // night passes the time to the next scheduled run, and returns what that has to say.
-func (s *server) night() verdict.News { return s.runAfter(23 * time.Hour) }
+func (s *server) night() verdict.Notification { return s.runAfter(23 * time.Hour) }
 
 // runAfter plays a scheduled run after a wait, and then passes an hour.
-func (s *server) runAfter(wait time.Duration) verdict.News {
+func (s *server) runAfter(wait time.Duration) verdict.Notification {
 	s.now = s.now.Add(wait)
 	isMade, block := s.backUp(), s.cfg.Backups[0].Name
 	r, c := s.verdict()
-	night := verdict.Night{Cluster: "prod", Block: block, Report: r, Flaws: r.Alarms(block), Warnings: r.Changes(block), Unjudged: !isMade, Now: s.now}
+	night := verdict.RunResult{Cluster: "prod", Block: block, Report: r, Flaws: r.Alarms(block), Warnings: r.Changes(block), MadeNoBackup: !isMade, Now: s.now}
 	if !isMade {
-		f, isUnreached := r.Unreached(c.Membership, block)
+		f, isUnreached := r.UnreachableManagersFlaw(c.Membership, block)
 		if !isUnreached {
 			s.t.Fatalf("no backup is planned: %+v", s.plan(plan.Input{Backup: true}).Unmet)
 		}
 		night.Flaws = []verdict.Flaw{f}
 	}
-	news := night.News(s.history)
-	s.history, s.now = news.After, s.now.Add(time.Hour)
+	news := night.CompareWithHistory(s.history)
+	s.history, s.now = news.NextHistory, s.now.Add(time.Hour)
 	return news
 }
 

@@ -30,7 +30,7 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 	for i, d := range n.Sources {
 		s := source{id: d.ID(), node: d.Node, applications: slices.Clone(d.Applications), live: d}
 		for _, p := range protections {
-			if p.As == s.id && !d.Found {
+			if p.IDInBlock == s.id && !d.Found {
 				s.applications = lists.AppendNew(s.applications, j.Cluster.Workloads.ApplicationsOf(p.Source)...)
 			}
 		}
@@ -171,7 +171,7 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s source) {
 		cause:  "the newest backup was made without " + sourcesPlaceholder + " on " + s.node,
 		remedy: "The output of that run says why. Fix it, then: requeen apply -backup",
 	}
-	reason, node := j.Unread[s.id], j.Cluster.Membership.Node(s.node)
+	reason, node := j.ReadFailures[s.id], j.Cluster.Membership.Node(s.node)
 	if s.live != nil {
 		o := j.Cluster.Sources.ReadObstacle(s.live)
 		reason, f.Because = cmp.Or(o.Text, reason), o.Because
@@ -220,7 +220,7 @@ func (j *judge) isSourceGone(s source) bool {
 		return false
 	}
 	node := j.Cluster.Membership.Successor(s.node, "")
-	return node != nil && node.Content(s.live).IsVacant()
+	return node != nil && node.Content(s.live).IsMissingOrEmpty()
 }
 
 // checkNewestCopy adds the flaws of d, the newest copy of a source: lost data, damage, an inconsistent copy, or a
@@ -298,7 +298,7 @@ func (j *judge) checkNewestCopy(n *cluster.Need, s source, d *state.BackupData) 
 			})
 		}
 	}
-	if d.Grade() == state.GradeTorn && !hasFlawedDatabase {
+	if d.Grade() == state.GradeInconsistent && !hasFlawedDatabase {
 		add(Flaw{
 			Kind: Inconsistent, Applications: s.applications, Code: diag.DataWhileWritten, Sources: []string{s.id},
 			cause: sourcesPlaceholder + " may have been written to while it was read, so its copy may not start",

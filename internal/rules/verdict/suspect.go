@@ -72,7 +72,7 @@ func MarkSuspect(
 			continue
 		}
 		if gone := h.findVanishedDatabase(last, d, copies); gone != nil {
-			d.Suspect, d.Replaces = "no longer holds its "+database.Named(gone.Kind).Title, d.ID()
+			d.Suspect, d.Replaces = "no longer holds its "+database.KindByName(gone.Kind).DisplayName, d.ID()
 			continue
 		}
 		if last.RabbitNodes > 0 && d.RabbitNodes > last.RabbitNodes {
@@ -185,10 +185,10 @@ func (h copyHistory) detectReplacedDatabase(d *state.BackupData, all []state.Bac
 		if last != nil && (instanceAt(last, now.Kind, now.Directory).Mark == now.Mark || h.isInstanceFromOtherSource(d, now)) {
 			continue
 		}
-		server := lists.Pointer(d.Databases, func(db *state.Database) bool {
+		server := lists.FindPointer(d.Databases, func(db *state.Database) bool {
 			return db.Kind == now.Kind && db.Directory == now.Directory
 		})
-		name := database.Named(now.Kind).Title
+		name := database.KindByName(now.Kind).DisplayName
 		if server != nil {
 			name = server.Words()
 		}
@@ -236,7 +236,7 @@ func isUpgraded(last, d *state.BackupData, server state.Database) bool {
 // it does after a restore with OLD=NEW.
 func (h copyHistory) isInstanceFromOtherSource(d *state.BackupData, i state.Instance) bool {
 	for id := range h.goodBySource {
-		isOther := state.SourceSubject(id) != state.SourceSubject(d.ID())
+		isOther := state.SourceVolumeOrPath(id) != state.SourceVolumeOrPath(d.ID())
 		if isOther && h.lastGoodCopy(id, func(o *state.BackupData) bool {
 			return slices.ContainsFunc(o.Instances, func(was state.Instance) bool { return was.Mark == i.Mark })
 		}) != nil {
@@ -279,14 +279,14 @@ func (h copyHistory) findVanishedDatabase(last, d *state.BackupData, all []state
 	if d.Lasting == nil || !hasSameUsers {
 		return nil
 	}
-	return lists.Pointer(last.Instances, func(was *state.Instance) bool {
+	return lists.FindPointer(last.Instances, func(was *state.Instance) bool {
 		isElsewhere := slices.ContainsFunc(all, func(o state.BackupData) bool {
 			return o.Node == d.Node && slices.ContainsFunc(o.Instances, func(i state.Instance) bool { return i.Mark == was.Mark })
 		})
 		stillRuns := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
 			return db.Kind == was.Kind || db.Directory == was.Directory
 		})
-		isNested := state.WithinAny(path.Join(d.Subject(), was.Directory), d.NestedPaths())
+		isNested := state.IsPathWithinAny(path.Join(d.Subject(), was.Directory), d.NestedPaths())
 		if isElsewhere || isNested || stillRuns {
 			return false
 		}
@@ -329,7 +329,7 @@ func (h copyHistory) copyOfAbandonedInstance(
 }
 
 func instanceAt(d *state.BackupData, kind, directory string) *state.Instance {
-	return lists.Pointer(d.Instances, func(o *state.Instance) bool { return o.Kind == kind && o.Directory == directory })
+	return lists.FindPointer(d.Instances, func(o *state.Instance) bool { return o.Kind == kind && o.Directory == directory })
 }
 
 // instanceMarksOf returns the identifiers (marks) of the database instances in copy d that a service's servers of one
@@ -366,7 +366,7 @@ func describeSizeLoss(was, now state.Lasting, isReported, alarmsOnly bool) strin
 	mayBePacked := was.Bytes-now.Bytes < min(was.Bytes/10, minBytesLost)
 	switch {
 	case isSignificantLoss(was.Bytes, now.Bytes, minBytesLost, isReported) && !mayBeCompacted:
-		return state.ShrunkWords(was.Bytes, now.Bytes)
+		return state.DescribeShrinkage(was.Bytes, now.Bytes)
 	case isSignificantLoss(was.Files, now.Files, minFilesLost, isReported) && !mayBePacked:
 		return fmt.Sprintf("has shrunk from %d files to %d", was.Files, now.Files)
 	}

@@ -136,7 +136,7 @@ func isSignificantLoss(was, now, least int64, isReported bool) bool {
 func (h copyHistory) detectRowLoss(
 	d *state.BackupData, good pastCopy, was, now state.Contents, reported *state.BackupData,
 ) (text string) {
-	isReported, isCache := reported.HasLostRows(), database.Named(now.Kind).IsCache
+	isReported, isCache := reported.HasLostRows(), database.KindByName(now.Kind).IsCache
 	after, trends := now.Index(), h.tableTrends(d, good, was)
 	var had int64
 	isDurable := func(t state.Table) bool { return !t.Transient && !t.Unknown && !trends[t.Mark].behavesLikeQueue() }
@@ -146,7 +146,7 @@ func (h copyHistory) detectRowLoss(
 		}
 		had += old.Rows
 	}
-	list := lists.Filter(dropsWithoutRenames(was, now, isReported), func(o Drop) bool {
+	list := lists.Filter(dropsWithoutRenames(was, now, isReported), func(o RowDrop) bool {
 		return !trends[o.Was.Mark].behavesLikeQueue()
 	})
 	for _, o := range list {
@@ -164,7 +164,7 @@ func (h copyHistory) detectRowLoss(
 		unit = "keys"
 	}
 	intact := lists.Count(now.List(), func(t state.Table) bool {
-		hasDropped := func(o Drop) bool { return o.Was.Mark == t.Mark }
+		hasDropped := func(o RowDrop) bool { return o.Was.Mark == t.Mark }
 		return t.Rows >= minRowsLost && !t.Transient && !slices.ContainsFunc(list, hasDropped)
 	})
 	isEmpty := has*100 <= had && intact < len(list) // otherwise only one large table was purged
@@ -183,7 +183,7 @@ func LostTableNames(d *state.BackupData, earlier *state.BackupData) []string {
 	marks := d.LostTables
 	for _, was := range earlier.Contents {
 		if now := d.ContentsLike(was); now != nil && len(d.LostTables) == 0 {
-			marks = slices.Concat(marks, lists.Map(Drops(was, *now), func(o Drop) string { return o.Was.Mark }))
+			marks = slices.Concat(marks, lists.Map(FindRowDrops(was, *now), func(o RowDrop) string { return o.Was.Mark }))
 		}
 	}
 	return tableNames(earlier, marks)
@@ -201,14 +201,14 @@ func tableNames(d *state.BackupData, marks []string) (names []string) {
 	return names
 }
 
-// RowsLeftOf returns the row count of table t that loss detection compares with the earlier count was. If imprecise
+// ComparableRowCount returns the row count of table t that loss detection compares with the earlier count was. If imprecise
 // statistics could explain the difference, the result is the earlier count.
-func RowsLeftOf(t state.Table, was state.Table) int64 { return remainingRows(was, t, false) }
+func ComparableRowCount(t state.Table, was state.Table) int64 { return remainingRows(was, t, false) }
 
 // remainingRows returns a table's current row count, or its earlier count if imprecise statistics could explain the
 // difference.
 func remainingRows(was, now state.Table, isReported bool) int64 {
-	hasStatistics := now.Estimated && now.Rows > state.CountLimit
+	hasStatistics := now.Estimated && now.Rows > state.RowCountLimit
 	isCertain := now.IsExact() && (was.IsExact() || isReported) || now.HasLostMost(was)
 	isBeyondError := now.Rows*4 < was.Rows || isReported && now.Rows*2 < was.Rows
 	if isCertain || isBeyondError && (hasStatistics || now.IsExact()) {

@@ -17,7 +17,7 @@ func asLossBaseline(b state.Backup) (state.Backup, bool) {
 	b.Data = slices.Clone(b.Data)
 	for i := range b.Data {
 		d := &b.Data[i]
-		d.Missing = d.Missing || !b.DoubtSpares(d.ID())
+		d.Missing = d.Missing || !b.IsSourceUnaffectedBySuspicion(d.ID())
 		isBaseline = isBaseline || !d.Missing
 	}
 	return b, isBaseline

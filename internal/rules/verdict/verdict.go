@@ -73,9 +73,9 @@ type Input struct {
 	Cluster *cluster.Cluster
 	Needs   []*cluster.Need // one for each backup block
 	Now     time.Time
-	// Unread maps the IDs of the sources that the current run could not read to the reasons. Manifests do not record
+	// ReadFailures maps the IDs of the sources that the current run could not read to the reasons. Manifests do not record
 	// those reasons.
-	Unread map[string]string
+	ReadFailures map[string]string
 }
 
 // Report holds the protection state of every application, and the flaws that explain those states.
@@ -177,7 +177,7 @@ func (j *judge) recordLastGoodCopy(names []string, source string, good *state.Ba
 		}
 		a := j.ensureApplication(name)
 		a.isIncluded = true
-		switch known := lists.Pointer(a.Sources, func(c *Copy) bool { return c.Source == source }); {
+		switch known := lists.FindPointer(a.Sources, func(c *Copy) bool { return c.Source == source }); {
 		case source == "":
 			a.updateAsOf(held)
 		case known == nil:

@@ -19,13 +19,13 @@ func shopAndBlog(t *testing.T) (s *server, shop, blog *application) {
 	t.Parallel()
 	s = newServer(t)
 	shop, blog = s.deploy("shop", "w1", true, 0, 1<<20), s.deploy("blog", "m1", false, 501, 40<<20)
-	if news := s.night(); news.IsDue || !news.IsWhole() {
+	if news := s.night(); news.IsDue || !news.ShouldSendHeartbeat() {
 		t.Fatalf("the first night has %+v", news.Flaws)
 	}
 	return s, shop, blog
 }
 
-func (s *server) expect(news verdict.News, begin string) {
+func (s *server) expect(news verdict.Notification, begin string) {
 	s.t.Helper()
 	title, lines := news.Message()
 	if text := title + "\n" + strings.Join(lines, "\n"); !news.IsDue || !strings.HasPrefix(text, begin) {
@@ -35,7 +35,7 @@ func (s *server) expect(news verdict.News, begin string) {
 
 func (s *server) stateOf(name string) verdict.State {
 	r, _ := s.verdict()
-	return lists.Pointer(r.Applications, func(a *verdict.Application) bool { return a.Name == name }).State
+	return lists.FindPointer(r.Applications, func(a *verdict.Application) bool { return a.Name == name }).State
 }
 
 func TestATroubleIsRepeatedLessOftenAndItsEndIsReported(t *testing.T) {
@@ -59,7 +59,7 @@ func TestAServiceAwayFromItsHomeCausesOneMessage(t *testing.T) {
 	s, shop, _ := shopAndBlog(t)
 	shop.node, shop.volumes["m2"] = "m2", s.start(shop)
 	s.expect(s.night(), "shop is at risk: shop_main runs on m2 without volume.shop_data, which is on w1")
-	if news := s.runAfter(time.Hour); news.IsDue || news.IsWhole() {
+	if news := s.runAfter(time.Hour); news.IsDue || news.ShouldSendHeartbeat() {
 		t.Errorf("after the next backup a message is due: %t; the flaws are %+v", news.IsDue, news.Flaws)
 	}
 }
@@ -142,27 +142,27 @@ func TestASecondLossIsNewsWithItsOwnBackup(t *testing.T) {
 }
 
 func TestNewsIsNeverCut(t *testing.T) {
-	var night verdict.Night
+	var night verdict.RunResult
 	add := func(age string) {
 		for _, n := range "12345" {
 			name := age + string(n)
-			night.Flaws, night.Warnings = append(night.Flaws, verdict.Other(name, "", name+" fails", "")), append(night.Warnings, state.Problem{Text: name + " shrinks"})
+			night.Flaws, night.Warnings = append(night.Flaws, verdict.NewGeneralFlaw(name, "", name+" fails", "")), append(night.Warnings, state.Problem{Text: name + " shrinks"})
 		}
 	}
 	night.Now = time.Unix(1, 0)
 	add("Old")
-	before := night.News(verdict.History{}).After
+	before := night.CompareWithHistory(verdict.History{}).NextHistory
 	add("New")
-	title, lines := night.News(night.News(before).Undelivered(before)).Message()
+	title, lines := night.CompareWithHistory(night.CompareWithHistory(before).HistoryIfUndelivered(before)).Message()
 	if text := strings.Join(lines, "\n"); title != "New1 fails" || strings.Count(text, "New") != 9 || !strings.Contains(text, "And 5 earlier problems") {
 		t.Errorf("%s\n%s", title, text)
 	}
 }
 
 func TestARunWithoutABackupSendsNoOldLoss(t *testing.T) {
-	night := verdict.Night{Flaws: []verdict.Flaw{{Kind: verdict.Suspect, State: verdict.AtRisk}}, IsSkipped: true, Now: time.Unix(1, 0)}
-	skipped := night.News(verdict.History{})
-	if night.IsSkipped = false; skipped.IsDue || skipped.IsWhole() || !night.News(skipped.After).IsDue {
+	night := verdict.RunResult{Flaws: []verdict.Flaw{{Kind: verdict.Suspect, State: verdict.AtRisk}}, IsSkipped: true, Now: time.Unix(1, 0)}
+	skipped := night.CompareWithHistory(verdict.History{})
+	if night.IsSkipped = false; skipped.IsDue || skipped.ShouldSendHeartbeat() || !night.CompareWithHistory(skipped.NextHistory).IsDue {
 		t.Errorf("%+v", skipped)
 	}
 }
@@ -276,7 +276,7 @@ func TestAMessageEndsWithWholeSentences(t *testing.T) {
 		long:              "blog and shop are not backed up\nblog and shop are not backed up: " + long + ".\nLast",
 		long + " " + long: "blog and shop are not backed up\nThe cause is in the output of the run.\nLast",
 	} {
-		s.expect(verdict.Night{Block: "state", Report: r, Flaws: []verdict.Flaw{r.Failed("state", cause, "requeen status")}, Now: s.now}.News(verdict.History{}), want)
+		s.expect(verdict.RunResult{Block: "state", Report: r, Flaws: []verdict.Flaw{r.FailedRunFlaw("state", cause, "requeen status")}, Now: s.now}.CompareWithHistory(verdict.History{}), want)
 	}
 }
 
@@ -286,7 +286,7 @@ func TestAMessageThatReachedNobodyIsSentAgain(t *testing.T) {
 	for range 4 {
 		before := s.history
 		news := s.night()
-		if s.history = news.Undelivered(before); !news.IsDue {
+		if s.history = news.HistoryIfUndelivered(before); !news.IsDue {
 			t.Fatalf("no message at %s", s.now.Format(time.DateOnly))
 		}
 	}
@@ -301,7 +301,7 @@ func TestARestoreOfEverythingTakesTheLastRealDatabase(t *testing.T) {
 	s.night()
 	for restore, want := range map[string]state.Backup{"latest": first, s.backups[0].ID: s.backups[0]} {
 		p := s.plan(plan.Input{Restore: restore, Exclude: []string{plan.PartSwarm}})
-		step := lists.Pointer(p.Steps, func(step *plan.Step) bool {
+		step := lists.FindPointer(p.Steps, func(step *plan.Step) bool {
 			return step.Kind == plan.RestoreVolume && step.DataRestore.Name == shop.volume
 		})
 		if step == nil || step.DataRestore.ObjectSHA256 != want.Stored[0].SHA256 {

@@ -8,15 +8,15 @@ import (
 )
 
 func TestAWarningIsSentOnce(t *testing.T) {
-	night := verdict.Night{Warnings: []state.Problem{{Text: "A deployment can ruin db. It starts first.", Remedy: "Stop first."}}}
-	first := night.News(verdict.History{})
-	if title, _ := first.Message(); !first.IsDue || !night.IsWhole() || title != "A deployment can ruin db" {
-		t.Errorf("due %v, whole %v, title %q", first.IsDue, night.IsWhole(), title)
+	night := verdict.RunResult{Warnings: []state.Problem{{Text: "A deployment can ruin db. It starts first.", Remedy: "Stop first."}}}
+	first := night.CompareWithHistory(verdict.History{})
+	if title, _ := first.Message(); !first.IsDue || !night.ShouldSendHeartbeat() || title != "A deployment can ruin db" {
+		t.Errorf("due %v, whole %v, title %q", first.IsDue, night.ShouldSendHeartbeat(), title)
 	}
-	if !night.News(first.Undelivered(verdict.History{})).IsDue {
+	if !night.CompareWithHistory(first.HistoryIfUndelivered(verdict.History{})).IsDue {
 		t.Error("a warning that reached nobody is not sent again")
 	}
-	if without := (verdict.Night{}).News(first.After); without.IsDue || night.News(without.After).IsDue {
+	if without := (verdict.RunResult{}).CompareWithHistory(first.NextHistory); without.IsDue || night.CompareWithHistory(without.NextHistory).IsDue {
 		t.Error("a second message is due")
 	}
 }

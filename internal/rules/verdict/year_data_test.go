@@ -136,11 +136,11 @@ func (y *year) remount(a *application, data *volume) bool {
 
 // expectOnce notes tonight's message, and that the newest backup has to stay.
 func (y *year) expectOnce(text string) bool {
-	y.warning, y.retained[y.backups[0].ID] = text, y.now.Add(state.ChangeRetention)
+	y.warning, y.retained[y.backups[0].ID] = text, y.now.Add(state.DataChangeRetention)
 	return true
 }
 
-func (y *year) checkChanges(news verdict.News) {
+func (y *year) checkChanges(news verdict.Notification) {
 	isOther := func(w state.Problem) bool { return !strings.HasPrefix(w.Text, y.warning) }
 	if len(news.Warnings) != min(len(y.warning), 1) || slices.ContainsFunc(news.Warnings, isOther) {
 		y.t.Fatalf("the warnings are %+v, want %q", news.Warnings, y.warning)

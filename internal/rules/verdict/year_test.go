@@ -171,7 +171,7 @@ func (y *year) join() string {
 }
 
 func (y *year) stopped() *application {
-	if a := lists.Pointer(y.applications, func(a **application) bool { return (*a).isDown && y.harms[*a] == nil }); a != nil {
+	if a := lists.FindPointer(y.applications, func(a **application) bool { return (*a).isDown && y.harms[*a] == nil }); a != nil {
 		return *a
 	}
 	return nil
@@ -234,7 +234,7 @@ func (y *year) cure(a *application) {
 
 // moveHome makes the node of an application's task the home of its data, as a restore does.
 func (y *year) moveHome(a *application) {
-	home := lists.Pointer(y.homes, func(d *state.DataHome) bool { return d.ID == a.source() })
+	home := lists.FindPointer(y.homes, func(d *state.DataHome) bool { return d.ID == a.source() })
 	isInUse := func(host state.HomeHost) bool { return host.Name == a.node }
 	home.Hosts, home.Others = lists.Filter(home.Others, isInUse), home.Hosts
 	home.IsAccepted, home.IsUndecided = false, false
@@ -278,11 +278,11 @@ func (y *year) day() string {
 	return e.name
 }
 
-func (y *year) checkMessage(news verdict.News) {
+func (y *year) checkMessage(news verdict.Notification) {
 	title, lines := news.Message()
 	text := title + "\n" + strings.Join(lines, "\n")
 	if y.isOff["m1"] {
-		if !news.IsDue || news.IsWhole() || !strings.Contains(title, "m1 can't be reached (ssh timed out)") {
+		if !news.IsDue || news.ShouldSendHeartbeat() || !strings.Contains(title, "m1 can't be reached (ssh timed out)") {
 			y.t.Fatalf("due %v:\n%s", news.IsDue, text)
 		}
 		return
@@ -300,8 +300,8 @@ func (y *year) checkMessage(news verdict.News) {
 		y.t.Fatalf("the title does not begin with the harmed application:\n%s", text)
 	}
 	isQuiet := len(y.harms) == 0
-	if isQuiet && news.IsDue != (y.isCured || y.warning != "") || news.IsWhole() != isQuiet || y.isCured && len(news.Ended) == 0 {
-		y.t.Fatalf("%d harms, cured %v; due %v, heartbeat %v:\n%s", len(y.harms), y.isCured, news.IsDue, news.IsWhole(), text)
+	if isQuiet && news.IsDue != (y.isCured || y.warning != "") || news.ShouldSendHeartbeat() != isQuiet || y.isCured && len(news.Ended) == 0 {
+		y.t.Fatalf("%d harms, cured %v; due %v, heartbeat %v:\n%s", len(y.harms), y.isCured, news.IsDue, news.ShouldSendHeartbeat(), text)
 	}
 	if isQuiet && !y.isCured {
 		y.counts["a quiet night"]++
@@ -311,15 +311,15 @@ func (y *year) checkMessage(news verdict.News) {
 // checkCopies checks the verdict against the simulation, and against the repository after the night's prune.
 func (y *year) checkCopies(r verdict.Report) {
 	for _, a := range y.applications {
-		v, h := lists.Pointer(r.Applications, func(v *verdict.Application) bool { return v.Name == a.name }), y.harms[a]
+		v, h := lists.FindPointer(r.Applications, func(v *verdict.Application) bool { return v.Name == a.name }), y.harms[a]
 		if v == nil || (v.State == verdict.Protected) != (h == nil) {
 			y.t.Fatalf("%s has the harm %+v and the verdict %+v", a.name, h, v)
 		}
 		if v.AsOf.IsZero() && y.cfg.Node(a.node) == nil {
 			continue
 		}
-		held := lists.Pointer(v.Sources, func(c *verdict.Copy) bool { return c.Source == a.source() })
-		b := lists.Pointer(y.backups, func(b *state.Backup) bool { return held != nil && b.ID == held.BackupID })
+		held := lists.FindPointer(v.Sources, func(c *verdict.Copy) bool { return c.Source == a.source() })
+		b := lists.FindPointer(y.backups, func(b *state.Backup) bool { return held != nil && b.ID == held.BackupID })
 		if b == nil || b.TakenAt.Before(v.AsOf) || !y.stored[b.ID+a.source()].isIntact {
 			y.t.Fatalf("the repository has no intact copy for %+v", v)
 		}
@@ -369,7 +369,7 @@ func TestASimulatedYear(t *testing.T) {
 				when += y.day()
 			}
 			news := y.night()
-			if y.checkMessage(news); !news.Unjudged {
+			if y.checkMessage(news); !news.MadeNoBackup {
 				y.checkCopies(news.Report)
 			}
 			y.checkChanges(news)

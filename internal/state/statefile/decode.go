@@ -25,7 +25,7 @@ func Read(path string) (*Observation, error) {
 	if err != nil {
 		return nil, refuse("The observation can't be read", err.Error()+".", "name a file that requeen observe -out has written")
 	}
-	o, err := Decode(savedtext.Plain(document))
+	o, err := Decode(savedtext.ToUTF8(document))
 	if err != nil {
 		var d diag.Diagnostic
 		if errors.As(err, &d) {

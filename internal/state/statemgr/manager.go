@@ -27,10 +27,10 @@ type Manager struct {
 	OnCopyError func(node string, err error)
 }
 
-// UnusableError is returned when Manager refuses to overwrite a record that is unreadable or from a newer release.
-type UnusableError struct{ Info state.RecordInfo }
+// UnusableRecordError is returned when Manager refuses to overwrite a record that is unreadable or from a newer release.
+type UnusableRecordError struct{ Info state.RecordInfo }
 
-func (e *UnusableError) Error() string { return e.Info.Reason }
+func (e *UnusableRecordError) Error() string { return e.Info.Reason }
 
 // Update applies change to the swarm's current record, which may be newer than the one in the observation. It also
 // restores erased labels, and updates the managers' copies. change may be called several times.
@@ -57,9 +57,9 @@ func (m Manager) Update(ctx context.Context, observed *state.State, change func(
 	return nil
 }
 
-// IsCurrent reports whether the observed labels and copies already reflect change, so that Update would succeed without
+// IsUpToDate reports whether the observed labels and copies already reflect change, so that Update would succeed without
 // writing anything.
-func (m Manager) IsCurrent(observed *state.State, change func(*Record)) bool {
+func (m Manager) IsUpToDate(observed *state.State, change func(*Record)) bool {
 	text, changed, err := m.prepareUpdate(observed, observed.Swarm.RecordLabels, change)
 	if err != nil || len(changed) > 0 {
 		return false
@@ -74,7 +74,7 @@ func (m Manager) prepareUpdate(
 ) (string, map[string]string, error) {
 	next := readCurrentRecord(observed, labels)
 	if next.info.IsUnusable() && !m.Force {
-		return "", nil, &UnusableError{next.info}
+		return "", nil, &UnusableRecordError{next.info}
 	}
 	change(&next.Record)
 	isFirstWrite := next.info.Status == state.RecordAbsent && next.Epoch == ""

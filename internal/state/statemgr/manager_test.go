@@ -40,7 +40,7 @@ func (f *fakeSwarm) WriteRecordCopy(_ context.Context, _ string, h state.Host, t
 }
 
 func (f *fakeSwarm) observe() *state.State {
-	st := &state.State{Swarm: &state.Swarm{ID: "s", CreatedAt: time.Unix(1, 0), RecordLabels: Labels(f.labels),
+	st := &state.State{Swarm: &state.Swarm{ID: "s", CreatedAt: time.Unix(1, 0), RecordLabels: FilterLabels(f.labels),
 		Nodes: []state.SwarmNode{{ID: "m1", Reachability: "reachable"}, {ID: "m2", Reachability: "reachable"}, {ID: "w1"}}}}
 	for i, name := range hostNames {
 		h := state.Host{Name: name, Looked: state.Present, Engine: state.Engine{NodeID: name}, RecordCopy: f.copies[i]}
@@ -55,7 +55,7 @@ func (f *fakeSwarm) update(t *testing.T, change func(*Record)) {
 	if err := (Manager{Backend: f}).Update(t.Context(), f.observe(), change); err != nil {
 		t.Fatal(err)
 	}
-	if !(Manager{}).IsCurrent(f.observe(), noChange) {
+	if !(Manager{}).IsUpToDate(f.observe(), noChange) {
 		t.Errorf("another update is needed after %v", f.labels)
 	}
 }
@@ -118,7 +118,7 @@ func TestUnusableRecordNeedsForce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := &fakeSwarm{labels: c.labels, copies: [3]string{c.copy}}
-			refusal, _ := errors.AsType[*UnusableError](Manager{Backend: f}.Update(t.Context(), f.observe(), noChange))
+			refusal, _ := errors.AsType[*UnusableRecordError](Manager{Backend: f}.Update(t.Context(), f.observe(), noChange))
 			if refusal == nil || refusal.Info.Status != c.want || f.updates > 0 || f.copies[0] != c.copy {
 				t.Fatalf("refusal %v, swarm %+v", refusal, f)
 			}

@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Labels returns the subset of a swarm's labels that this package reads, or nil if the swarm has none of them.
-func Labels(all map[string]string) (labels map[string]string) {
+// FilterLabels returns the subset of a swarm's labels that this package reads, or nil if the swarm has none of them.
+func FilterLabels(all map[string]string) (labels map[string]string) {
 	for _, name := range []string{state.StateRecordLabel, state.EpochLabel, state.ParentEpochLabel, state.MoveLabel,
 		legacyHomesLabel, legacyPendingLabel} {
 		if value, exists := all[name]; exists {

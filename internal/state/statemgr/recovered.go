@@ -6,10 +6,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// AfterRecovery predicts the data locations and the status of the state record with which a recovered swarm will start.
+// PredictAfterRecovery predicts the data locations and the status of the state record with which a recovered swarm will start.
 // labels are the swarm labels in the state that the recovery brings back, or nil if they are unknown. A host's copy of
 // the record takes precedence if it is newer.
-func AfterRecovery(hosts []state.Host, swarmID string, labels map[string]string) ([]state.DataHome, state.RecordInfo) {
+func PredictAfterRecovery(hosts []state.Host, swarmID string, labels map[string]string) ([]state.DataHome, state.RecordInfo) {
 	label := decodeRecord(labels[state.StateRecordLabel])
 	var r currentRecord
 	if label.status == state.RecordPresent {

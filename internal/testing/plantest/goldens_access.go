@@ -11,7 +11,7 @@ func authorized(st *state.State, on string, nodes ...string) {
 	key := state.ScheduleKey{Cluster: "prod", Backup: "state", Public: "ssh-ed25519 AAAA" + on}
 	for _, name := range nodes {
 		h := st.Host(name)
-		h.Access.Grants = []state.Grant{{Cluster: "prod", Backup: "state", User: "root", Line: state.AuthorizedLine("prod", "state", st.Host(on).Address, key.Public)}}
+		h.Access.Grants = []state.Grant{{Cluster: "prod", Backup: "state", User: "root", Line: state.AuthorizedKeysLine("prod", "state", st.Host(on).Address, key.Public)}}
 		key.Routes = append(key.Routes, state.Route{Node: name, Address: h.Address, User: "root", Port: 22, HostKeys: h.HostKeys})
 	}
 	st.Host(on).Access.Keys, st.Host(on).Schedules = []state.ScheduleKey{key}, []state.HostSchedule{Placed("state")}

@@ -158,7 +158,7 @@ func (r *Run) noteNewBackup(args []string, began time.Time) {
 	}
 	contents := map[*service][]string{}
 	for _, s := range r.services {
-		isTaken := r.isCovered(s) && (len(following) == 0 || state.Includes(following[0].Only, s.name))
+		isTaken := r.isCovered(s) && (len(following) == 0 || state.IncludesApplication(following[0].Only, s.name))
 		if tasks := r.tasksOf(s); isTaken && len(tasks) == 1 && r.dataProblem(s) == "" {
 			contents[s] = slices.Concat(tasks[0].writes(), tasks[0].records())
 		} else if isTaken {

@@ -13,29 +13,29 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Adaptation lists the changes that a service needs so that it can run after a restore.
-type Adaptation struct {
-	// Successors name the nodes that replace lost nodes in the service's placement constraints.
-	Successors []state.Succession
-	// Dropped are the placement constraints to remove.
-	Dropped []string
+// ServiceChanges lists the changes that a service needs so that it can run after a restore.
+type ServiceChanges struct {
+	// NodeSuccessors name the nodes that replace lost nodes in the service's placement constraints.
+	NodeSuccessors []state.Succession
+	// DroppedConstraints are the placement constraints to remove.
+	DroppedConstraints []string
 	// Image replaces the service's image reference, if that is FormerImage or a pinned form of FormerImage.
 	Image, FormerImage string
-	// Volumes are the container paths at which the service gets a named volume.
-	Volumes []state.ServiceVolume
+	// NamedVolumes are the container paths at which the service gets a named volume.
+	NamedVolumes []state.ServiceVolume
 	// Stop removes all of the service's tasks permanently.
 	Stop bool
-	// Tie constrains the service's next tasks to one node. An empty Home removes that constraint, and nil leaves it
+	// RequiredNode constrains the service's next tasks to one node. An empty Home removes that constraint, and nil leaves it
 	// unchanged.
-	Tie *state.Home
+	RequiredNode *state.Home
 	// Restart forces Swarm to replace the service's tasks.
 	Restart bool
 }
 
 // AdaptService applies the given changes to a service in a single update. It returns phrases that describe the changes
 // that the user would notice.
-func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (changes []string, err error) {
-	addsConstraint := a.Tie != nil && *a.Tie != ""
+func (c *Client) AdaptService(ctx context.Context, name string, a ServiceChanges) (changes []string, err error) {
+	addsConstraint := a.RequiredNode != nil && *a.RequiredNode != ""
 	if mayResumeUpdate := a.Restart || addsConstraint; mayResumeUpdate {
 		if err := c.refuseHalfUpdated(ctx, name); err != nil {
 			return nil, err
@@ -44,12 +44,12 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 	err = c.rescale(ctx, "adapt a service", name, func(spec *swarm.ServiceSpec) error {
 		was := placedBy(spec)
 		changes = a.updateConstraints(spec)
-		if a.Tie != nil {
+		if a.RequiredNode != nil {
 			// Adding a placement to a spec without one can crash the managers, as homeOf explains.
-			if spec.TaskTemplate.Placement == nil && *a.Tie != "" {
+			if spec.TaskTemplate.Placement == nil && *a.RequiredNode != "" {
 				return errors.New(name + " has no placement in its spec, and can't be given one safely")
 			}
-			stayOn(spec, *a.Tie)
+			stayOn(spec, *a.RequiredNode)
 		}
 		if a.Restart {
 			spec.TaskTemplate.ForceUpdate++
@@ -59,13 +59,13 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 			changes = append(changes, "no tasks")
 		}
 		if container := spec.TaskTemplate.ContainerSpec; container != nil {
-			isFormer := container.Image == a.FormerImage || state.IsPinOf(container.Image, a.FormerImage)
+			isFormer := container.Image == a.FormerImage || state.IsPinnedFormOfTag(container.Image, a.FormerImage)
 			hasOtherImage := a.Image != "" && a.Image != container.Image
 			if isFormer && hasOtherImage {
 				container.Image = a.Image
 				changes = append(changes, "the image "+a.Image)
 			}
-			for _, v := range a.Volumes {
+			for _, v := range a.NamedVolumes {
 				if setVolumeMount(container, v.Named(), v.Target) {
 					changes = append(changes, "the volume "+v.Named()+" at "+v.Target)
 				}
@@ -74,7 +74,7 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 		if len(changes) == 0 && slices.Equal(was, placedBy(spec)) {
 			return errUnchanged
 		}
-		if startsOnOtherData := len(a.Volumes) > 0 && !resting(spec); startsOnOtherData {
+		if startsOnOtherData := len(a.NamedVolumes) > 0 && !resting(spec); startsOnOtherData {
 			h, err := c.Hostnames.withSearchResults(ctx, mountsToSearchForHostnames(swarm.Service{Spec: *spec}))
 			h.setServiceHostnameFromData(spec)
 			return err
@@ -86,16 +86,16 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 
 // updateConstraints removes the dropped constraints from a spec, and replaces lost nodes in the others by their
 // successors. It returns phrases that describe the changes.
-func (a Adaptation) updateConstraints(spec *swarm.ServiceSpec) (changes []string) {
+func (a ServiceChanges) updateConstraints(spec *swarm.ServiceSpec) (changes []string) {
 	was := placedBy(spec)
 	kept := slices.Clone(was)
-	for _, constraint := range a.Dropped {
+	for _, constraint := range a.DroppedConstraints {
 		if slices.Contains(kept, constraint) {
 			kept = slices.DeleteFunc(kept, func(c string) bool { return c == constraint })
 			changes = append(changes, "no constraint "+constraint)
 		}
 	}
-	next := placement.WithSuccessors(kept, a.Successors)
+	next := placement.WithSuccessors(kept, a.NodeSuccessors)
 	for _, constraint := range state.OwnConstraints(next) {
 		if !slices.Contains(was, constraint) {
 			changes = append(changes, "the constraint "+constraint)

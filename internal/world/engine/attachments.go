@@ -19,9 +19,9 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// Attachments returns the connections of services and standalone containers to user-defined networks, in a live swarm
+// NetworkAttachments returns the connections of services and standalone containers to user-defined networks, in a live swarm
 // or in a backup. containers is keyed by state.ContainerID.
-func Attachments(objects *swarmobjects.Objects, containers map[string]Definition) (all []state.Attachment) {
+func NetworkAttachments(objects *swarmobjects.Objects, containers map[string]Definition) (all []state.Attachment) {
 	for _, s := range objects.Services {
 		for _, at := range serviceNetworks(&s.Spec) {
 			if objects.Predefined[at.Target] == "" {
@@ -47,7 +47,7 @@ func Attachments(objects *swarmobjects.Objects, containers map[string]Definition
 				all = append(all, state.Attachment{
 					Name:        name,
 					Node:        node,
-					Application: cmp.Or(asked.config.Labels[state.ProjectLabel], name),
+					Application: cmp.Or(asked.config.Labels[state.ComposeProjectLabel], name),
 					Network:     cmp.Or(objects.NetworkName(key), key),
 					Aliases:     e.Aliases,
 					IPv4:        ipv4,
@@ -67,9 +67,9 @@ func serviceNetworks(spec *swarm.ServiceSpec) []swarm.NetworkAttachmentConfig {
 	return spec.Networks //nolint:staticcheck // older services have them there
 }
 
-// ConnectService attaches a service to a network, unless it is attached already. Swarm then replaces the service's
+// ConnectServiceToNetwork attaches a service to a network, unless it is attached already. Swarm then replaces the service's
 // tasks.
-func (c *Client) ConnectService(ctx context.Context, a state.Attachment) error {
+func (c *Client) ConnectServiceToNetwork(ctx context.Context, a state.Attachment) error {
 	found, err := call(ctx, c, "inspect network", func(ctx context.Context) (network.Inspect, error) {
 		return c.api.NetworkInspect(ctx, a.Network, network.InspectOptions{Scope: "swarm"})
 	})
@@ -89,8 +89,8 @@ func (c *Client) ConnectService(ctx context.Context, a state.Attachment) error {
 	})
 }
 
-// ConnectContainer connects a container to a network without restarting it, unless it is connected already.
-func (c *Client) ConnectContainer(ctx context.Context, a state.Attachment) error {
+// ConnectContainerToNetwork connects a container to a network without restarting it, unless it is connected already.
+func (c *Client) ConnectContainerToNetwork(ctx context.Context, a state.Attachment) error {
 	asked := &network.EndpointSettings{Aliases: a.Aliases}
 	if a.IPv4+a.IPv6 != "" {
 		asked.IPAMConfig = &network.EndpointIPAMConfig{IPv4Address: a.IPv4, IPv6Address: a.IPv6}
@@ -223,9 +223,9 @@ func (c *Client) findNetworkWithUnassignedAddress(ctx context.Context, id, onlyN
 	return "", nil
 }
 
-// DetachedTasks returns the names of the running task containers that have user-defined networks but no endpoint on any
+// TasksWithoutNetworkEndpoints returns the names of the running task containers that have user-defined networks but no endpoint on any
 // of them, keyed by service name.
-func (c *Client) DetachedTasks(ctx context.Context) (map[string][]string, error) {
+func (c *Client) TasksWithoutNetworkEndpoints(ctx context.Context) (map[string][]string, error) {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})
 	names := map[string][]string{}
 	for _, one := range list {

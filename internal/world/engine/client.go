@@ -13,7 +13,7 @@ import (
 // Client speaks to one engine. Its calls may be made side by side.
 type Client struct {
 	// Hostnames is set where the client starts services or containers on restored data.
-	Hostnames Hostnames
+	Hostnames DataHostnameFinder
 	Node      string // whose engine it is, for the log
 	api       *client.Client
 	dial      *dialer

@@ -18,7 +18,7 @@ func (c *Client) RunInService(ctx context.Context, service string, args []string
 	if err != nil {
 		return 0, err
 	}
-	return c.Exec(ctx, Exec{Container: id, Args: args, Stdout: out, Stderr: out})
+	return c.Exec(ctx, ExecRequest{Container: id, Args: args, Stdout: out, Stderr: out})
 }
 
 // ServiceContainer returns a running container that a service has on this engine. Without one the error is

@@ -32,8 +32,8 @@ type Definition struct {
 	Owners map[string]string `json:"owners,omitempty"`
 }
 
-// Definitions returns the definitions of the named containers, keyed by name. It omits containers that do not exist.
-func (c *Client) Definitions(ctx context.Context, names []string) (map[string]Definition, error) {
+// ContainerDefinitions returns the definitions of the named containers, keyed by name. It omits containers that do not exist.
+func (c *Client) ContainerDefinitions(ctx context.Context, names []string) (map[string]Definition, error) {
 	return call(ctx, c, "inspect containers", func(ctx context.Context) (map[string]Definition, error) {
 		objects, err := c.listDaemonObjects(ctx)
 		if err != nil {
@@ -103,7 +103,7 @@ func (s daemonObjects) buildDefinition(found container.InspectResponse, raw []by
 			d.Volumes = append(d.Volumes, *v)
 		}
 	}
-	if i := lists.Pointer(s.images, func(i *image.Summary) bool { return i.ID == found.Image }); i != nil {
+	if i := lists.FindPointer(s.images, func(i *image.Summary) bool { return i.ID == found.Image }); i != nil {
 		d.ImageDigests = sortedImageReferences(i.RepoDigests)
 	}
 	for _, reference := range referencedContainers(found.HostConfig) {
@@ -111,7 +111,7 @@ func (s daemonObjects) buildDefinition(found container.InspectResponse, raw []by
 		isMeant := func(o *container.Summary) bool {
 			return len(reference) >= shortIDLength && strings.HasPrefix(o.ID, reference)
 		}
-		if owner := lists.Pointer(s.containers, isMeant); owner != nil {
+		if owner := lists.FindPointer(s.containers, isMeant); owner != nil {
 			d.Owners[reference] = nameOf(*owner)
 		}
 	}

@@ -72,13 +72,13 @@ func hasAllSections(c container.InspectResponse) bool {
 }
 
 // originLabelToleranceSeconds is the largest difference, in seconds, between a container's creation time and the time
-// in its state.OriginLabel at which the label is still trusted.
+// in its state.ContainerOriginLabel at which the label is still trusted.
 const originLabelToleranceSeconds = 60
 
 // originalContainerID returns the ID of the original container from which a restore recreated this container, or id if
-// no restore did. It ignores a state.OriginLabel whose time does not match created, which is a Unix time in seconds.
+// no restore did. It ignores a state.ContainerOriginLabel whose time does not match created, which is a Unix time in seconds.
 func originalContainerID(id string, created int64, labels map[string]string) string {
-	origin, text, _ := strings.Cut(labels[state.OriginLabel], "@")
+	origin, text, _ := strings.Cut(labels[state.ContainerOriginLabel], "@")
 	made, err := strconv.ParseInt(text, 10, 64)
 	if err == nil && max(created-made, made-created) <= originLabelToleranceSeconds {
 		return origin
@@ -125,7 +125,7 @@ func (c createRequest) mountAnonymousVolumesByName(mounted []container.MountPoin
 		c.hostConfig.Binds = slices.DeleteFunc(c.hostConfig.Binds, func(bind string) bool {
 			return strings.HasPrefix(bind, m.Name+":") || path.Clean(bind) == m.Destination
 		})
-		asked := lists.Pointer(c.hostConfig.Mounts, func(o *mount.Mount) bool {
+		asked := lists.FindPointer(c.hostConfig.Mounts, func(o *mount.Mount) bool {
 			return path.Clean(o.Target) == m.Destination
 		})
 		if asked != nil {
@@ -149,7 +149,7 @@ func (c *createRequest) setNetworkEndpoints(was container.InspectResponse, local
 	//nolint:staticcheck // engines before API 1.52 report a configured address only here
 	configuredMAC := c.config.MacAddress
 	for key, e := range was.NetworkSettings.Networks {
-		n := lists.Pointer(local, func(n *network.Summary) bool { return n.Name == key || n.ID == key })
+		n := lists.FindPointer(local, func(n *network.Summary) bool { return n.Name == key || n.ID == key })
 		name := key
 		asked := &network.EndpointSettings{DriverOpts: e.DriverOpts, GwPriority: e.GwPriority}
 		if n != nil {

@@ -49,7 +49,7 @@ func TestOnlyWhatWasAskedForOfANetworkIsReplayed(t *testing.T) {
 }
 
 func TestALabelThatWasCopiedNamesNoOrigin(t *testing.T) {
-	labels := map[string]string{state.OriginLabel: "first@1000"}
+	labels := map[string]string{state.ContainerOriginLabel: "first@1000"}
 	if made, replaced, plain := originalContainerID("a", 1002, labels), originalContainerID("b", 5000, labels), originalContainerID("c", 1000, nil); made != "first" || replaced != "b" || plain != "c" {
 		t.Errorf("the origins are %q, %q and %q", made, replaced, plain)
 	}

@@ -6,9 +6,9 @@ import (
 	"github.com/docker/docker/api/types/container"
 )
 
-// ProjectPaths returns the working directory of the container's Compose project, and its Compose and env files. Both
+// ComposeProjectPaths returns the working directory of the container's Compose project, and its Compose and env files. Both
 // are empty if the container belongs to no project.
-func (d Definition) ProjectPaths() (dir string, files []string) {
+func (d Definition) ComposeProjectPaths() (dir string, files []string) {
 	var inspected struct{ Config container.Config }
 	if json.Unmarshal(d.Container, &inspected) != nil {
 		return "", nil

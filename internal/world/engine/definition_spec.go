@@ -12,15 +12,15 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Spec returns the container's settings for comparison, limited to those that all Docker versions report in the same
+// ComparableSpec returns the container's settings for comparison, limited to those that all Docker versions report in the same
 // way. The spec's ID is that of the original container, and values that may hold a password are replaced by digests. An
 // empty or unreadable definition yields an empty spec.
-func (d Definition) Spec(name string) state.Spec {
+func (d Definition) ComparableSpec(name string) state.Spec {
 	c, err := d.toCreateRequest(nil)
 	if err != nil {
 		return state.Spec{}
 	}
-	s := state.Spec{Kind: state.ContainerPart, ID: c.originalContainerID, Name: name, Fields: map[string]state.SpecField{}}
+	s := state.Spec{Kind: state.ContainerIDKind, ID: c.originalContainerID, Name: name, Fields: map[string]state.SpecField{}}
 	set := func(path string, values ...string) {
 		if len(values) > 0 {
 			digest := sha256.Sum256([]byte(strings.Join(values, "\x00")))
@@ -50,7 +50,7 @@ func (d Definition) Spec(name string) state.Spec {
 	set("mounts", lists.Set(mounts)...)
 	setFlag := func(path string, isSet bool, flag string) {
 		if isSet {
-			s.Fields[UpdateField+path] = state.SpecField{Value: flag}
+			s.Fields[UpdatableFieldPrefix+path] = state.SpecField{Value: flag}
 		}
 	}
 	h := c.hostConfig
@@ -65,16 +65,16 @@ func (d Definition) Spec(name string) state.Spec {
 	for network, e := range c.endpoints {
 		if mode := container.NetworkMode(network); mode.IsUserDefined() || mode.IsBridge() {
 			aliases := lists.Filter(lists.Set(e.Aliases), func(alias string) bool { return alias != name })
-			s.Fields[NetworkField+network] = state.SpecField{Value: strings.Join(append([]string{name}, aliases...), " ")}
+			s.Fields[NetworkFieldPrefix+network] = state.SpecField{Value: strings.Join(append([]string{name}, aliases...), " ")}
 		}
 	}
 	return s
 }
 
-// NetworkField is the prefix of the spec fields that describe a container's networks. Each value lists the container's
+// NetworkFieldPrefix is the prefix of the spec fields that describe a container's networks. Each value lists the container's
 // name and then its aliases on that network.
-const NetworkField = "networks."
+const NetworkFieldPrefix = "networks."
 
-// UpdateField is the prefix of the spec fields for settings that `docker update` can change in place. Each value is the
+// UpdatableFieldPrefix is the prefix of the spec fields for settings that `docker update` can change in place. Each value is the
 // flag for that command.
-const UpdateField = "update."
+const UpdatableFieldPrefix = "update."

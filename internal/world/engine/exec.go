@@ -13,8 +13,8 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 )
 
-// Exec describes a command to run in an existing container, as with `docker exec`.
-type Exec struct {
+// ExecRequest describes a command to run in an existing container, as with `docker exec`.
+type ExecRequest struct {
 	Container string
 	// User runs the command; "" selects the container's own user.
 	User           string
@@ -22,9 +22,9 @@ type Exec struct {
 	Stdout, Stderr io.Writer
 	// Stdin is the command's input, or nil for none. It is an error if the command exits before all input was sent.
 	Stdin io.Reader
-	// KeepsStdin keeps the command's standard input open, without sending data, for as long as the caller waits for the
+	// KeepsStdinOpen keeps the command's standard input open, without sending data, for as long as the caller waits for the
 	// command.
-	KeepsStdin bool
+	KeepsStdinOpen bool
 	// IsStreamed guarantees that a slow reader receives all of the command's output. This requires sh in the image.
 	IsStreamed bool
 }
@@ -36,25 +36,25 @@ const streamedExecScript = `({ echo 1000 >/proc/self/oom_score_adj; } 2>/dev/nul
 	`status=$?; printf '%%s%%03d' "$0" $status; read -r _; exit $status`
 
 // Exec runs a command in a container, waits for it and returns its exit status.
-func (c *Client) Exec(ctx context.Context, e Exec) (status int, err error) {
+func (c *Client) Exec(ctx context.Context, e ExecRequest) (status int, err error) {
 	return call(ctx, c, "run a command in a container", func(ctx context.Context) (int, error) {
 		return c.exec(ctx, e)
 	})
 }
 
-func (c *Client) exec(ctx context.Context, e Exec) (status int, err error) {
+func (c *Client) exec(ctx context.Context, e ExecRequest) (status int, err error) {
 	marked := &endMarkerWriter{destination: e.Stdout, endMarker: "requeen-" + rand.Text()}
 	if e.IsStreamed {
 		input := "</dev/null"
-		if e.KeepsStdin {
+		if e.KeepsStdinOpen {
 			input = ""
 		}
 		e.Args = append([]string{"sh", "-c", fmt.Sprintf(streamedExecScript, input), marked.endMarker}, e.Args...)
 		e.Stdout = marked
-		e.KeepsStdin = true
+		e.KeepsStdinOpen = true
 	}
 	made, err := c.api.ContainerExecCreate(ctx, e.Container, container.ExecOptions{Cmd: e.Args, Env: e.Env, User: e.User,
-		AttachStdin: e.KeepsStdin || e.Stdin != nil, AttachStdout: true, AttachStderr: true})
+		AttachStdin: e.KeepsStdinOpen || e.Stdin != nil, AttachStdout: true, AttachStderr: true})
 	if err != nil {
 		return 0, err
 	}
@@ -108,23 +108,23 @@ func sendStdin(to types.HijackedResponse, input io.Reader) error {
 	return nil
 }
 
-// Started describes how a container was started. Command and Env may hold passwords.
-type Started struct {
+// ContainerLaunchInfo describes how a container was started. Command and Env may hold passwords.
+type ContainerLaunchInfo struct {
 	User
 	Image        string // Image is the image's ID.
 	Command, Env []string
 	PID          int // PID is the main process's ID on the host.
 }
 
-// Started returns the name, image, command, environment and process ID of a container.
-func (c *Client) Started(ctx context.Context, id string) (Started, error) {
+// InspectLaunchInfo returns the name, image, command, environment and process ID of a container.
+func (c *Client) InspectLaunchInfo(ctx context.Context, id string) (ContainerLaunchInfo, error) {
 	found, err := call(ctx, c, "inspect a container", func(ctx context.Context) (container.InspectResponse, error) {
 		return c.api.ContainerInspect(ctx, id)
 	})
 	if err != nil || found.Config == nil || found.State == nil {
-		return Started{}, err
+		return ContainerLaunchInfo{}, err
 	}
-	return Started{
+	return ContainerLaunchInfo{
 		User:    User{Name: found.Name[1:], Service: found.Config.Labels[labelServiceName]},
 		Image:   found.Image,
 		Command: append([]string{found.Path}, found.Args...),

@@ -16,40 +16,40 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// FileLog is a database log, such as SQLite's write-ahead log, whose database is bind-mounted as a single file. The log
+// ContainerLayerLog is a database log, such as SQLite's write-ahead log, whose database is bind-mounted as a single file. The log
 // lies next to that file, and therefore in the container's writable layer instead of on the host.
-type FileLog struct {
+type ContainerLayerLog struct {
 	User
 	Container, Path string
-	// IsUp reports that the container is running or paused.
-	IsUp bool
+	// IsContainerRunning reports that the container is running or paused.
+	IsContainerRunning bool
 }
 
-// FileLogs returns the non-empty database logs that lie next to single-file mounts in the containers' writable layers.
+// FindContainerLayerLogs returns the non-empty database logs that lie next to single-file mounts in the containers' writable layers.
 // It includes stopped standalone containers, but not ended tasks. isWanted selects writable mounts by their source. A
 // log's name is the mounted file's name plus one of the suffixes.
-func (c *Client) FileLogs(
+func (c *Client) FindContainerLayerLogs(
 	ctx context.Context, isWanted func(source string) bool, suffixes ...string,
-) (logs []FileLog, _ error) {
+) (logs []ContainerLayerLog, _ error) {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range list {
 		name := strings.TrimPrefix(slices.Concat(s.Names, []string{s.ID})[0], "/")
-		log := FileLog{
-			User:      User{Name: name, Service: s.Labels[labelServiceName]},
-			Container: s.ID,
-			IsUp:      s.State == container.StateRunning || s.State == container.StatePaused,
+		log := ContainerLayerLog{
+			User:               User{Name: name, Service: s.Labels[labelServiceName]},
+			Container:          s.ID,
+			IsContainerRunning: s.State == container.StateRunning || s.State == container.StatePaused,
 		}
-		if isEndedTask := log.Service != "" && !log.IsUp; isEndedTask {
+		if isEndedTask := log.Service != "" && !log.IsContainerRunning; isEndedTask {
 			continue
 		}
 		for _, m := range s.Mounts {
 			for _, suffix := range suffixes {
 				log.Path = m.Destination + suffix
 				isMounted := slices.ContainsFunc(s.Mounts, func(o container.MountPoint) bool {
-					return state.Within(log.Path, o.Destination)
+					return state.IsPathWithin(log.Path, o.Destination)
 				})
 				if !m.RW || isMounted || !isWanted(m.Source) {
 					continue
@@ -72,9 +72,9 @@ func (c *Client) FileLogs(
 	return logs, nil
 }
 
-// SetLogAside copies a database log in a stopped container to the log's name plus suffix, and empties the original.
+// CopyAndTruncateLog copies a database log in a stopped container to the log's name plus suffix, and empties the original.
 // Docker's API can't rename a file.
-func (c *Client) SetLogAside(ctx context.Context, log FileLog, suffix string) error {
+func (c *Client) CopyAndTruncateLog(ctx context.Context, log ContainerLayerLog, suffix string) error {
 	return c.do(ctx, "set aside a file in a container", func(ctx context.Context) error {
 		from, _, err := c.api.CopyFromContainer(ctx, log.Container, log.Path)
 		if err != nil {

@@ -38,7 +38,7 @@ func holderContainerConfig(
 	config := &container.Config{
 		Image: image, Entrypoint: append(command, args...), User: "65534:65534", WorkingDir: "/",
 		Env:         []string{"LD_PRELOAD=", "LC_ALL=C"},
-		Labels:      map[string]string{state.HolderLabel: labelValue, state.BackupLabel: "false"},
+		Labels:      map[string]string{state.HolderLabel: labelValue, state.BackupOptOutLabel: "false"},
 		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
 		// A container's first process ignores SIGTERM, so stopping the holder would have to wait for the timeout.
 		StopSignal: "SIGKILL",

@@ -23,7 +23,7 @@ const hostMemoryPerImageHolder = 40 << 20
 // that has none. Two tags of one image get a holder each, because the containerd store keeps only the tags that
 // containers were created with. running lists the running holders of the same owner.
 func (c *Client) protectLoadedImagesFromPrune(
-	ctx context.Context, h Hold, running []container.Summary, sleep SleepProgramFinder,
+	ctx context.Context, h PruneProtection, running []container.Summary, sleep SleepProgramFinder,
 ) error {
 	missing := lists.Filter(lists.AppendNew(nil, h.LoadedImages...), func(reference string) bool {
 		// Docker lists a container with its image's ID once the tag has moved to another image.
@@ -41,7 +41,7 @@ func (c *Client) protectLoadedImagesFromPrune(
 	})
 	allowed := min(len(missing), max(0, int(info.MemTotal/hostMemoryPerImageHolder)-started))
 	errs := parallel.Map(missing[:allowed], maxParallelHolders, func(reference string) error {
-		found, err := c.Image(ctx, reference)
+		found, err := c.InspectImage(ctx, reference)
 		if err != nil {
 			return err
 		}
@@ -49,7 +49,7 @@ func (c *Client) protectLoadedImagesFromPrune(
 			return fmt.Errorf("the image %s has been removed since it was loaded", reference)
 		}
 		return c.do(ctx, "start a holder for "+reference, func(ctx context.Context) error {
-			return c.startHolderIfUnprotected(ctx, h.For, protectedObjects{image: reference, imageID: found.ID}, nil, sleep)
+			return c.startHolderIfUnprotected(ctx, h.Owner, protectedObjects{image: reference, imageID: found.ID}, nil, sleep)
 		})
 	})
 	if unheld := missing[allowed:]; len(unheld) > 0 {

@@ -13,7 +13,7 @@ import (
 )
 
 func TestHoldersOfLoadedImages(t *testing.T) {
-	owner := state.Holder{Restore: "r1"}
+	owner := state.HolderOwner{Restore: "r1"}
 	holder := container.Summary{ID: "h", Image: "shop:1", ImageID: "i1", State: container.StateRunning,
 		Labels: map[string]string{state.HolderLabel: holderLabelValue(owner)}}
 	for name, c := range map[string]struct {
@@ -38,7 +38,7 @@ func TestHoldersOfLoadedImages(t *testing.T) {
 				"GET /containers/new/json":   {status: http.StatusOK, body: `{"State":{"Running":true}}`},
 			})
 			sleep := func() (state.Program, error) { return state.Program{Name: "sleep"}, nil }
-			err := r.client().Hold(t.Context(), sleep, Hold{For: owner, LoadedImages: []string{c.reference}})
+			err := r.client().ProtectFromPrune(t.Context(), sleep, PruneProtection{Owner: owner, LoadedImages: []string{c.reference}})
 			if (err == nil) != (c.wantError == "") || err != nil && !strings.Contains(err.Error(), c.wantError) {
 				t.Errorf("got the error %v, want %q", err, c.wantError)
 			}

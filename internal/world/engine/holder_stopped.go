@@ -44,17 +44,17 @@ const (
 	maxParallelHolders = 4
 )
 
-// Hold lists volumes and images to protect from `docker system prune`, and the service, container or restore for which
+// PruneProtection lists volumes and images to protect from `docker system prune`, and the service, container or restore for which
 // they are protected.
-type Hold struct {
-	For state.Holder
+type PruneProtection struct {
+	Owner state.HolderOwner
 	// Containers names standalone containers whose volumes are protected.
 	Containers []string
-	// Images also protects the images of Containers.
-	Images bool
-	// AllTasks protects the volumes of all services' containers.
-	AllTasks bool
-	Volumes  []string
+	// IncludesImages also protects the images of Containers.
+	IncludesImages bool
+	// IncludesAllTaskVolumes protects the volumes of all services' containers.
+	IncludesAllTaskVolumes bool
+	Volumes                []string
 	// LoadedImages are the tags or IDs of images that a restore has loaded, and that no container uses yet.
 	LoadedImages []string
 }
@@ -70,7 +70,7 @@ type protectedObjects struct {
 	volumes        []string
 }
 
-func holderLabelValue(owner state.Holder) string {
+func holderLabelValue(owner state.HolderOwner) string {
 	switch {
 	case owner.Service != "":
 		return serviceHolderLabelPrefix + owner.Service
@@ -84,36 +84,36 @@ func holderLabelValue(owner state.Holder) string {
 
 // holderOwner returns the service, container or restore for which a holder container was started. The bool is false if
 // the container is not one that protects volumes or images from a prune.
-func holderOwner(s container.Summary) (state.Holder, bool) {
+func holderOwner(s container.Summary) (state.HolderOwner, bool) {
 	label := s.Labels[state.HolderLabel]
 	name := label[strings.LastIndexByte(label, ' ')+1:]
-	owners := []state.Holder{{Service: name}, {Restore: name}, {StoppedService: name}, {StoppedContainer: name}}
-	owner := lists.Find(owners, func(o state.Holder) bool { return holderLabelValue(o) == label })
-	return owner, owner != state.Holder{}
+	owners := []state.HolderOwner{{Service: name}, {Restore: name}, {StoppedService: name}, {StoppedContainer: name}}
+	owner := lists.Find(owners, func(o state.HolderOwner) bool { return holderLabelValue(o) == label })
+	return owner, owner != state.HolderOwner{}
 }
 
-func holderOwnerName(owner state.Holder) string {
+func holderOwnerName(owner state.HolderOwner) string {
 	return cmp.Or(owner.Service, owner.StoppedService, owner.StoppedContainer, owner.Restore)
 }
 
-// Hold protects volumes and images from a prune by starting idle holder containers that use them. It keeps the holders
+// ProtectFromPrune protects volumes and images from a prune by starting idle holder containers that use them. It keeps the holders
 // that are already running. A hold for a service covers all its containers on this Docker daemon. Volumes that do not
 // exist are skipped.
-func (c *Client) Hold(ctx context.Context, sleep SleepProgramFinder, holds ...Hold) error {
+func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder, holds ...PruneProtection) error {
 	all, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return err
 	}
 	slices.SortFunc(all, func(a, b container.Summary) int { return cmp.Compare(b.Created, a.Created) })
-	return errors.Join(parallel.Map(holds, maxParallelHolders, func(h Hold) error {
-		holders := containersWithLabel(all, state.HolderLabel, holderLabelValue(h.For))
+	return errors.Join(parallel.Map(holds, maxParallelHolders, func(h PruneProtection) error {
+		holders := containersWithLabel(all, state.HolderLabel, holderLabelValue(h.Owner))
 		running := lists.Filter(holders, func(s container.Summary) bool {
 			return s.State == container.StateRunning
 		})
 		imagesErr := c.protectLoadedImagesFromPrune(ctx, h, running, sleep)
 		contentErrs := parallel.Map(h.objectsPerHolder(all), maxParallelHolders, func(content protectedObjects) error {
-			return c.do(ctx, "start a holder for "+holderOwnerName(h.For), func(ctx context.Context) error {
-				return c.startHolderIfUnprotected(ctx, h.For, content, running, sleep)
+			return c.do(ctx, "start a holder for "+holderOwnerName(h.Owner), func(ctx context.Context) error {
+				return c.startHolderIfUnprotected(ctx, h.Owner, content, running, sleep)
 			})
 		})
 		return errors.Join(imagesErr, errors.Join(contentErrs...))
@@ -122,8 +122,8 @@ func (c *Client) Hold(ctx context.Context, sleep SleepProgramFinder, holds ...Ho
 
 // objectsPerHolder returns the image and volumes of each holder container that the hold needs. all lists the Docker
 // daemon's containers, newest first.
-func (h Hold) objectsPerHolder(all []container.Summary) []protectedObjects {
-	if service := h.For.Service; service != "" {
+func (h PruneProtection) objectsPerHolder(all []container.Summary) []protectedObjects {
+	if service := h.Owner.Service; service != "" {
 		tasks := containersWithLabel(all, labelServiceName, service)
 		if len(tasks) == 0 {
 			return nil
@@ -132,15 +132,15 @@ func (h Hold) objectsPerHolder(all []container.Summary) []protectedObjects {
 		content := imageAndVolumesOf(append(tasks, keepers...))
 		return []protectedObjects{content}
 	}
-	if service := h.For.StoppedService; service != "" {
+	if service := h.Owner.StoppedService; service != "" {
 		return []protectedObjects{{volumes: volumesOfService(all, service, h.Volumes)}}
 	}
 	users := lists.Filter(all, func(s container.Summary) bool {
 		isTask := s.Labels[labelServiceName] != ""
-		return slices.Contains(h.Containers, nameOf(s)) || (h.AllTasks && isTask)
+		return slices.Contains(h.Containers, nameOf(s)) || (h.IncludesAllTaskVolumes && isTask)
 	})
-	if h.Images {
-		return lists.Map(words.Alike(users, func(s container.Summary) string { return s.ImageID }), imageAndVolumesOf)
+	if h.IncludesImages {
+		return lists.Map(words.GroupBy(users, func(s container.Summary) string { return s.ImageID }), imageAndVolumesOf)
 	}
 	return []protectedObjects{{volumes: lists.AppendNew(volumesMountedBy(users), h.Volumes...)}}
 }
@@ -154,7 +154,7 @@ func volumesOfService(all []container.Summary, service string, sources []string)
 		containersWithLabel(all, state.HolderLabel, serviceHolderLabelPrefix+service),
 	)
 	named := lists.Filter(volumesMountedBy(all), func(volume string) bool {
-		return slices.ContainsFunc(sources, func(source string) bool { return state.SourceMatches(source, volume) })
+		return slices.ContainsFunc(sources, func(source string) bool { return state.MountSourceMatches(source, volume) })
 	})
 	return lists.AppendNew(volumesMountedBy(own), named...)
 }
@@ -175,7 +175,7 @@ func volumesMountedBy(list []container.Summary) (names []string) {
 // startHolderIfUnprotected starts a holder container for the image and volumes in content that none of the running
 // holders protects yet. It does nothing if all are protected.
 func (c *Client) startHolderIfUnprotected(
-	ctx context.Context, owner state.Holder, content protectedObjects, running []container.Summary,
+	ctx context.Context, owner state.HolderOwner, content protectedObjects, running []container.Summary,
 	sleep SleepProgramFinder,
 ) error {
 	held := volumesMountedBy(running)
@@ -218,7 +218,7 @@ func (c *Client) prunableVolumes(ctx context.Context, names []string) (prunable 
 }
 
 func (c *Client) createAndStartHolder(
-	ctx context.Context, owner state.Holder, content protectedObjects, sleep state.Program,
+	ctx context.Context, owner state.HolderOwner, content protectedObjects, sleep state.Program,
 ) error {
 	suffix := strings.ToLower(rand.Text()[:8])
 	name := "requeen-holder-" + holderOwnerName(owner) + "-" + suffix
@@ -247,7 +247,7 @@ func (c *Client) createAndStartHolder(
 
 // createHolderContainer creates a holder container with the given name. A service's first holder gets a fixed name
 // instead, because a schedule that still runs release 682e5215 removes it only by that name.
-func (c *Client) createHolderContainer(ctx context.Context, owner state.Holder, name string, config *container.Config,
+func (c *Client) createHolderContainer(ctx context.Context, owner state.HolderOwner, name string, config *container.Config,
 	host *container.HostConfig) (container.CreateResponse, error) {
 	if owner.Service != "" {
 		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, "requeen-holder-image-"+owner.Service)
@@ -313,9 +313,9 @@ func (c *Client) removeHolderAndImage(ctx context.Context, holder, reference str
 	return nil
 }
 
-// Holders returns the services, containers and restores for which a holder container protects volumes or images on this
+// PruneProtectionOwners returns the services, containers and restores for which a holder container protects volumes or images on this
 // Docker daemon.
-func (c *Client) Holders(ctx context.Context) (owners []state.Holder, _ error) {
+func (c *Client) PruneProtectionOwners(ctx context.Context) (owners []state.HolderOwner, _ error) {
 	list, err := c.listHolderContainers(ctx)
 	for _, s := range list {
 		if owner, is := holderOwner(s); is {
@@ -330,9 +330,9 @@ func (c *Client) listHolderContainers(ctx context.Context) ([]container.Summary,
 	return callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true, Filters: labelled})
 }
 
-// ReleaseHolders removes the holder containers of the given owners, but not their volumes. It keeps the holder of a
+// ReleasePruneProtection removes the holder containers of the given owners, but not their volumes. It keeps the holder of a
 // container that a run has left stopped, as long as that container exists and is still stopped.
-func (c *Client) ReleaseHolders(ctx context.Context, owners []state.Holder) error {
+func (c *Client) ReleasePruneProtection(ctx context.Context, owners []state.HolderOwner) error {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return err
@@ -340,7 +340,7 @@ func (c *Client) ReleaseHolders(ctx context.Context, owners []state.Holder) erro
 	stopped := lists.Map(lists.Filter(list, func(s container.Summary) bool {
 		return s.State == container.StateExited || s.State == container.StateCreated
 	}), nameOf)
-	released := lists.Filter(owners, func(o state.Holder) bool { return !slices.Contains(stopped, o.StoppedContainer) })
+	released := lists.Filter(owners, func(o state.HolderOwner) bool { return !slices.Contains(stopped, o.StoppedContainer) })
 	labels := lists.Map(released, holderLabelValue)
 	list = lists.Filter(list, func(s container.Summary) bool {
 		return slices.Contains(labels, s.Labels[state.HolderLabel])

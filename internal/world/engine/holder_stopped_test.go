@@ -43,7 +43,7 @@ func TestTheNameOfAServicesHolder(t *testing.T) {
 				"GET /containers/new/json":   {status: http.StatusOK, body: `{"State":{"Running":true}}`},
 			})
 			sleep := func() (state.Program, error) { return state.Program{Name: "sleep"}, nil }
-			if err := r.client().Hold(t.Context(), sleep, Hold{For: state.Holder{Service: "shop"}}); err != nil {
+			if err := r.client().ProtectFromPrune(t.Context(), sleep, PruneProtection{Owner: state.HolderOwner{Service: "shop"}}); err != nil {
 				t.Fatal(err)
 			}
 			if !slices.ContainsFunc(r.asked, regexp.MustCompile("name="+c.want+"$").MatchString) {
@@ -57,7 +57,7 @@ func TestTheNameOfAServicesHolder(t *testing.T) {
 }
 
 func TestAStoppedContainerKeepsItsHolder(t *testing.T) {
-	owner := state.Holder{StoppedContainer: "cache"}
+	owner := state.HolderOwner{StoppedContainer: "cache"}
 	holder := container.Summary{ID: "h", Labels: map[string]string{state.HolderLabel: holderLabelValue(owner)}}
 	for status, wantsRemoval := range map[string]bool{container.StateExited: false, container.StateRunning: true, "removed": true} {
 		list := []container.Summary{holder}
@@ -69,9 +69,9 @@ func TestAStoppedContainerKeepsItsHolder(t *testing.T) {
 			"GET /containers/h/json": {status: http.StatusOK, body: `{"Id":"h","Config":{"Labels":{"io.requeen.holder":"x"}}}`},
 			"DELETE /containers/h":   {status: http.StatusNoContent},
 		})
-		owners, err := r.client().Holders(t.Context())
+		owners, err := r.client().PruneProtectionOwners(t.Context())
 		if err == nil {
-			err = r.client().ReleaseHolders(t.Context(), owners)
+			err = r.client().ReleasePruneProtection(t.Context(), owners)
 		}
 		isRemoved := slices.ContainsFunc(r.asked, func(line string) bool { return strings.HasPrefix(line, "DELETE ") })
 		if err != nil || isRemoved != wantsRemoval {

@@ -23,29 +23,29 @@ import (
 )
 
 const (
-	// holderVolumeTarget is the path at which the container of HoldVolume mounts its volume.
+	// holderVolumeTarget is the path at which the container of WithVolumeMounted mounts its volume.
 	holderVolumeTarget = "/volume"
 	// mountTimeout is how long Docker may take to mount a volume. A plugin may have to attach a disk first.
 	mountTimeout = 3 * time.Minute
-	// unmountTimeout is how long HoldVolume waits for the removal of its container, which also exits by itself once
+	// unmountTimeout is how long WithVolumeMounted waits for the removal of its container, which also exits by itself once
 	// requeen disconnects.
 	unmountTimeout = 20 * time.Second
 )
 
-// HeldVolume locates a volume that a helper container keeps mounted.
-type HeldVolume struct {
+// MountedVolume locates a volume that a helper container keeps mounted.
+type MountedVolume struct {
 	// Directory is the volume's mount point on the host.
 	Directory string
-	// Witness is the path, under the host's /proc, of the same directory inside the container. If the two are no longer
+	// PathViaContainerRoot is the path, under the host's /proc, of the same directory inside the container. If the two are no longer
 	// the same file, the volume was unmounted.
-	Witness string
+	PathViaContainerRoot string
 }
 
-// HoldVolume keeps a volume mounted while use runs, by starting a helper container that mounts it. cat is the host's
+// WithVolumeMounted keeps a volume mounted while use runs, by starting a helper container that mounts it. cat is the host's
 // cat executable. The container reads from a connection of this client, so it also exits if requeen dies.
-func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Program, use func(HeldVolume) error) error {
-	name := "requeen-holder-volume-" + state.FileName(v.Name)
-	tag := "requeen-holder:" + state.FileName(v.Name)
+func (c *Client) WithVolumeMounted(ctx context.Context, v state.Volume, cat state.Program, use func(MountedVolume) error) error {
+	name := "requeen-holder-volume-" + state.SafeFileName(v.Name)
+	tag := "requeen-holder:" + state.SafeFileName(v.Name)
 	clean := func(ctx context.Context) error {
 		if err := c.removeHolderContainer(ctx, name); err != nil {
 			return err
@@ -70,12 +70,12 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 	starting, cancel := context.WithTimeout(ctx, mountTimeout)
 	defer cancel()
 	keepConnection := context.AfterFunc(starting, disconnect)
-	held, err := call(starting, c, "mount the volume "+v.Name, func(ctx context.Context) (HeldVolume, error) {
+	held, err := call(starting, c, "mount the volume "+v.Name, func(ctx context.Context) (MountedVolume, error) {
 		if err := clean(ctx); err != nil {
-			return HeldVolume{}, err
+			return MountedVolume{}, err
 		}
 		if err := c.importEmptyImage(ctx, tag); err != nil {
-			return HeldVolume{}, err
+			return MountedVolume{}, err
 		}
 		config, host := holderContainerConfig("volume", tag, cat)
 		config.OpenStdin, config.StdinOnce, config.AttachStdin = true, true, true
@@ -85,16 +85,16 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 		})
 		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, name)
 		if err != nil {
-			return HeldVolume{}, redactVolumeOptions(err, v.Options)
+			return MountedVolume{}, redactVolumeOptions(err, v.Options)
 		}
 		attachOptions := container.AttachOptions{Stream: true, Stdin: true, Stdout: true}
 		attached, err := c.api.ContainerAttach(connected, made.ID, attachOptions)
 		if err != nil {
-			return HeldVolume{}, err
+			return MountedVolume{}, err
 		}
 		connection = attached.Conn
 		if err := c.api.ContainerStart(ctx, made.ID, container.StartOptions{}); err != nil {
-			return HeldVolume{}, redactVolumeOptions(err, v.Options)
+			return MountedVolume{}, redactVolumeOptions(err, v.Options)
 		}
 		return c.locateMountedVolume(ctx, made.ID, v.Name)
 	})
@@ -108,24 +108,24 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 
 // locateMountedVolume returns the host paths of the volume that the helper container id keeps mounted. It fails if the
 // container has already exited.
-func (c *Client) locateMountedVolume(ctx context.Context, id, volumeName string) (HeldVolume, error) {
+func (c *Client) locateMountedVolume(ctx context.Context, id, volumeName string) (MountedVolume, error) {
 	found, err := c.api.ContainerInspect(ctx, id)
 	if errdefs.IsNotFound(err) || (err == nil && !found.State.Running) {
-		return HeldVolume{}, errors.New("the container that keeps the volume mounted exited immediately")
+		return MountedVolume{}, errors.New("the container that keeps the volume mounted exited immediately")
 	}
 	if err != nil {
-		return HeldVolume{}, err
+		return MountedVolume{}, err
 	}
 	directory, err := c.volumeMountPoint(ctx, volumeName)
 	if err != nil {
-		return HeldVolume{}, err
+		return MountedVolume{}, err
 	}
 	if !path.IsAbs(directory) {
-		return HeldVolume{}, errors.New("its driver does not report where it is mounted")
+		return MountedVolume{}, errors.New("its driver does not report where it is mounted")
 	}
-	return HeldVolume{
-		Directory: path.Clean(directory),
-		Witness:   fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolumeTarget),
+	return MountedVolume{
+		Directory:            path.Clean(directory),
+		PathViaContainerRoot: fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolumeTarget),
 	}, nil
 }
 

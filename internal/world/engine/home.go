@@ -165,12 +165,12 @@ func (c *Client) usefulHome(ctx context.Context, spec *swarm.ServiceSpec, home s
 	at := slices.IndexFunc(nodes, func(n state.SwarmNode) bool { return home.Is(&n) && !n.Down() })
 	if at < 0 { // it is still to join, and only its hostname is known
 		namesAnother := func(constraint string) bool { return placement.Parse(constraint).Key == "node.hostname" }
-		if home.Hostname() != "" && slices.ContainsFunc(placement.Unfulfilled(&state.SwarmNode{Hostname: home.Hostname()}, own), namesAnother) {
+		if home.Hostname() != "" && slices.ContainsFunc(placement.UnsatisfiedConstraints(&state.SwarmNode{Hostname: home.Hostname()}, own), namesAnother) {
 			return "", nil
 		}
 		return home, nil
 	}
-	if len(placement.Unfulfilled(&nodes[at], own)) > 0 || !placement.FitsElsewhere(nodes, own, nodes[at].ID) {
+	if len(placement.UnsatisfiedConstraints(&nodes[at], own)) > 0 || !placement.FitsElsewhere(nodes, own, nodes[at].ID) {
 		return "", nil
 	}
 	return home, nil
@@ -202,7 +202,7 @@ func (c *Client) keepHome(ctx context.Context, spec, now *swarm.ServiceSpec) err
 	}
 	nodes, err := c.Nodes(ctx)
 	if err != nil || slices.ContainsFunc(nodes, func(n state.SwarmNode) bool {
-		return home.Is(&n) && len(placement.Unfulfilled(&n, placedBy(spec))) > 0
+		return home.Is(&n) && len(placement.UnsatisfiedConstraints(&n, placedBy(spec))) > 0
 	}) {
 		return err
 	}
@@ -219,7 +219,7 @@ func (c *Client) backHome(ctx context.Context, name string, began bool) (bool, e
 		return err == nil, err
 	}
 	tasks, err := c.tasks(ctx, "list the tasks of a service", filters.Arg("service", found.ID))
-	done := !began && swarmobjects.WorkDone(tasks) > 0 // and none is started again
+	done := !began && swarmobjects.CountCompletedReplicas(tasks) > 0 // and none is started again
 	done = done || !began && swarmobjects.Applications([]swarm.Service{found}, tasks)[0].IsBetweenRuns()
 	for _, t := range tasks {
 		if t.DesiredState == swarm.TaskStateRunning && t.Status.State != swarm.TaskStateRunning {

@@ -29,58 +29,58 @@ type WritableMount struct {
 	HasFixedHostname bool
 }
 
-// IsOfErlang reports whether the mount's target suggests RabbitMQ or Mnesia data, which are stored under a hostname.
-func (m WritableMount) IsOfErlang() bool {
+// LooksLikeErlangData reports whether the mount's target suggests RabbitMQ or Mnesia data, which are stored under a hostname.
+func (m WritableMount) LooksLikeErlangData() bool {
 	return strings.Contains(m.Target, "rabbitmq") || strings.Contains(m.Target, "mnesia")
 }
 
 // erlangMountsForFixedHostname returns the mounts that are searched even though their service or container has a fixed
 // hostname, with HasFixedHostname set. These are the mounts that look like Erlang data.
 func erlangMountsForFixedHostname(mounts []WritableMount) []WritableMount {
-	return lists.Map(lists.Filter(mounts, WritableMount.IsOfErlang), func(m WritableMount) WritableMount {
+	return lists.Map(lists.Filter(mounts, WritableMount.LooksLikeErlangData), func(m WritableMount) WritableMount {
 		m.HasFixedHostname = true
 		return m
 	})
 }
 
-// DataName describes the data directory of an Erlang node that was found in a mount. The directory's name includes a
+// ErlangDataDirectory describes the data directory of an Erlang node that was found in a mount. The directory's name includes a
 // hostname.
-type DataName struct {
+type ErlangDataDirectory struct {
 	Mount                WritableMount
 	Name                 string // Name is the directory's name, such as "rabbit@mq1".
 	ChangedAt            float64
 	NodeID, NodeHostname string // NodeID and NodeHostname identify the Swarm node that has the directory.
 }
 
-func (n DataName) hostname() string { return n.Name[strings.Index(n.Name, "@")+1:] }
+func (n ErlangDataDirectory) hostname() string { return n.Name[strings.Index(n.Name, "@")+1:] }
 
 // matchesHostname reports whether a program that runs under the given hostname would use this data directory. Erlang
 // ignores the hostname's domain by default.
-func (n DataName) matchesHostname(hostname string) bool {
+func (n ErlangDataDirectory) matchesHostname(hostname string) bool {
 	return strings.HasPrefix(hostname+".", n.hostname()+".")
 }
 
-// KeptHostname reports a hostname that a workload's restored data depend on. Usually a restore has set that hostname,
+// DataHostnameNotice reports a hostname that a workload's restored data depend on. Usually a restore has set that hostname,
 // and the next deployment would change it.
-type KeptHostname struct {
-	// Name is the name of the service or container.
-	Name string
+type DataHostnameNotice struct {
+	// WorkloadName is the name of the service or container.
+	WorkloadName string
 	// Hostname is the one in the data, or "" if several tasks would each need their own.
 	Hostname string
-	// Fixed is the workload's own fixed hostname, if it has kept that one instead.
-	Fixed string
+	// ConfiguredHostname is the workload's own fixed hostname, if it has kept that one instead.
+	ConfiguredHostname string
 }
 
-// Hostnames holds the callbacks with which the client searches hosts for data that are stored under a hostname, and
+// DataHostnameFinder holds the callbacks with which the client searches hosts for data that are stored under a hostname, and
 // reports the hostnames that it sets. The zero value finds nothing.
-type Hostnames struct {
-	Search           func(context.Context, []WritableMount) ([]DataName, error)
-	Report           func(KeptHostname)
-	foundDirectories []DataName
+type DataHostnameFinder struct {
+	Search           func(context.Context, []WritableMount) ([]ErlangDataDirectory, error)
+	Report           func(DataHostnameNotice)
+	foundDirectories []ErlangDataDirectory
 }
 
 // withSearchResults searches the mounts for Erlang data directories, and returns a copy of h that holds the results.
-func (h Hostnames) withSearchResults(ctx context.Context, mounts ...[]WritableMount) (_ Hostnames, err error) {
+func (h DataHostnameFinder) withSearchResults(ctx context.Context, mounts ...[]WritableMount) (_ DataHostnameFinder, err error) {
 	if all := lists.AppendNew(nil, slices.Concat(mounts...)...); h.Search != nil && len(all) > 0 {
 		h.foundDirectories, err = h.Search(ctx, all)
 	}
@@ -89,25 +89,25 @@ func (h Hostnames) withSearchResults(ctx context.Context, mounts ...[]WritableMo
 
 // directoriesIn returns the Erlang data directories that the search found in the given mounts, most recently changed
 // first. It returns nil if a variable in env sets the node name of one of them explicitly.
-func (h Hostnames) directoriesIn(mounts []WritableMount, env []string) []DataName {
-	names := lists.Filter(h.foundDirectories, func(n DataName) bool {
+func (h DataHostnameFinder) directoriesIn(mounts []WritableMount, env []string) []ErlangDataDirectory {
+	names := lists.Filter(h.foundDirectories, func(n ErlangDataDirectory) bool {
 		return slices.ContainsFunc(mounts, func(m WritableMount) bool {
 			return m.Source == n.Mount.Source && m.Subpath == n.Mount.Subpath
 		})
 	})
 	for _, variable := range env {
-		if slices.ContainsFunc(names, func(n DataName) bool { return strings.HasSuffix(variable, "="+n.Name) }) {
+		if slices.ContainsFunc(names, func(n ErlangDataDirectory) bool { return strings.HasSuffix(variable, "="+n.Name) }) {
 			return nil
 		}
 	}
-	slices.SortStableFunc(names, func(a, b DataName) int { return cmp.Compare(b.ChangedAt, a.ChangedAt) })
+	slices.SortStableFunc(names, func(a, b ErlangDataDirectory) int { return cmp.Compare(b.ChangedAt, a.ChangedAt) })
 	return names
 }
 
 func writableMounts(all []mount.Mount) (list []WritableMount) {
 	for _, m := range all {
 		isNamedVolume := m.Type == mount.TypeVolume && m.Source != ""
-		isDataBind := m.Type == mount.TypeBind && applications.IsData(path.Clean(m.Source), "")
+		isDataBind := m.Type == mount.TypeBind && applications.IsDataPath(path.Clean(m.Source), "")
 		if isData := isNamedVolume || isDataBind; isData && !m.ReadOnly {
 			writable := WritableMount{Source: m.Source, Target: m.Target}
 			if m.VolumeOptions != nil {
@@ -121,11 +121,13 @@ func writableMounts(all []mount.Mount) (list []WritableMount) {
 
 // reportFixedHostnameMismatch calls h.Report if a workload has Erlang data directories, but its fixed hostname matches
 // none of them.
-func (h Hostnames) reportFixedHostnameMismatch(name, fixed string, names []DataName) {
+func (h DataHostnameFinder) reportFixedHostnameMismatch(name, fixed string, names []ErlangDataDirectory) {
 	short := func(hostname string) string { first, _, _ := strings.Cut(hostname, "."); return first }
-	isFound := func(n DataName) bool { return short(n.hostname()) == short(fixed) || n.hostname() == "localhost" }
+	isFound := func(n ErlangDataDirectory) bool {
+		return short(n.hostname()) == short(fixed) || n.hostname() == "localhost"
+	}
 	if len(names) > 0 && !slices.ContainsFunc(names, isFound) {
-		h.Report(KeptHostname{Name: name, Hostname: names[0].hostname(), Fixed: fixed})
+		h.Report(DataHostnameNotice{WorkloadName: name, Hostname: names[0].hostname(), ConfiguredHostname: fixed})
 	}
 }
 
@@ -145,14 +147,14 @@ func mountsToSearchForHostnames(s swarm.Service) []WritableMount {
 		mounts = erlangMountsForFixedHostname(mounts)
 	}
 	return lists.Map(mounts, func(m WritableMount) WritableMount {
-		m.Source = state.FillService(m.Source, "", s.Spec.Name, s.Spec.Labels)
+		m.Source = state.ExpandServiceTemplate(m.Source, "", s.Spec.Name, s.Spec.Labels)
 		return m
 	})
 }
 
 // setServiceHostnameFromData sets the hostname in a service's spec to the one under which its data are stored, and
 // reports whether the spec has changed. It never changes a fixed hostname.
-func (h Hostnames) setServiceHostnameFromData(spec *swarm.ServiceSpec) bool {
+func (h DataHostnameFinder) setServiceHostnameFromData(spec *swarm.ServiceSpec) bool {
 	task := spec.TaskTemplate.ContainerSpec
 	if task == nil {
 		return false
@@ -162,9 +164,9 @@ func (h Hostnames) setServiceHostnameFromData(spec *swarm.ServiceSpec) bool {
 		h.reportFixedHostnameMismatch(spec.Name, task.Hostname, names)
 		return false
 	}
-	var newest []DataName // This holds the most recently changed directory of each node.
+	var newest []ErlangDataDirectory // This holds the most recently changed directory of each node.
 	for _, n := range names {
-		if !slices.ContainsFunc(newest, func(o DataName) bool { return o.NodeHostname == n.NodeHostname }) {
+		if !slices.ContainsFunc(newest, func(o ErlangDataDirectory) bool { return o.NodeHostname == n.NodeHostname }) {
 			newest = append(newest, n)
 		}
 	}
@@ -174,36 +176,36 @@ func (h Hostnames) setServiceHostnameFromData(spec *swarm.ServiceSpec) bool {
 	before := task.Hostname
 	hostname, isPossible := hostnameMatchingData(spec, newest)
 	if !isPossible {
-		h.Report(KeptHostname{Name: spec.Name})
+		h.Report(DataHostnameNotice{WorkloadName: spec.Name})
 		return false
 	}
 	swarmobjects.SetHostname(spec, hostname)
 	if spec.Labels[swarmobjects.HostnameLabel] != "" {
-		h.Report(KeptHostname{Name: spec.Name, Hostname: hostname})
+		h.Report(DataHostnameNotice{WorkloadName: spec.Name, Hostname: hostname})
 	}
 	return hostname != before
 }
 
 // hostnameMatchingData returns the hostname or hostname template with which a service's tasks find the given data
 // directories, one on each node. isPossible is false if no hostname can do that.
-func hostnameMatchingData(spec *swarm.ServiceSpec, names []DataName) (hostname string, isPossible bool) {
+func hostnameMatchingData(spec *swarm.ServiceSpec, names []ErlangDataDirectory) (hostname string, isPossible bool) {
 	deployed := swarmobjects.DeployedHostname(spec)
 	replicas, _, _ := state.ParseScale(spec.Labels[state.ScaleLabel])
 	if m := spec.Mode.Replicated; m != nil && m.Replicas != nil {
 		replicas = max(replicas, *m.Replicas)
 	}
-	unmatched := lists.Filter(names, func(n DataName) bool {
+	unmatched := lists.Filter(names, func(n ErlangDataDirectory) bool {
 		for slot := range int(max(replicas, 1)) + 1 { // The tasks of a global service have slot 0.
-			template := state.FillService(deployed, "", spec.Name, spec.Labels)
+			template := state.ExpandServiceTemplate(deployed, "", spec.Name, spec.Labels)
 			task := state.PlannedTask{Slot: slot, NodeID: n.NodeID}
-			if n.matchesHostname(state.FillTask(template, task, n.NodeHostname)) {
+			if n.matchesHostname(state.ExpandTaskTemplate(template, task, n.NodeHostname)) {
 				return false
 			}
 		}
 		return true
 	})
 	differsByTask := deployed == "" || strings.Contains(deployed, ".Task.")
-	isOneName := len(lists.Set(lists.Map(names, DataName.hostname))) == 1
+	isOneName := len(lists.Set(lists.Map(names, ErlangDataDirectory.hostname))) == 1
 	switch {
 	case len(unmatched) == 0:
 		return deployed, true
@@ -212,14 +214,14 @@ func hostnameMatchingData(spec *swarm.ServiceSpec, names []DataName) (hostname s
 	case isOneName && replicas <= 1 && spec.Mode.Global == nil:
 		return unmatched[0].hostname(), true
 	}
-	cases := lists.Map(unmatched, func(n DataName) string {
+	cases := lists.Map(unmatched, func(n ErlangDataDirectory) string {
 		return fmt.Sprintf("if eq .Node.Hostname %q}}%s", n.NodeHostname, n.hostname())
 	})
 	return "{{" + strings.Join(lists.Set(cases), "{{else ") + "{{else}}" + deployed + "{{end}}", true
 }
 
-// NameServices gives each of the named services that is stopped the hostname under which its data are stored.
-func (c *Client) NameServices(ctx context.Context, names []string) error {
+// MatchServiceHostnamesToData gives each of the named services that is stopped the hostname under which its data are stored.
+func (c *Client) MatchServiceHostnamesToData(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
@@ -242,9 +244,9 @@ func (c *Client) NameServices(ctx context.Context, names []string) error {
 	return err
 }
 
-// NodeVolumes returns the Swarm ID and hostname of the Docker daemon's node, and the node's volumes other than cluster
+// NodeAndVolumes returns the Swarm ID and hostname of the Docker daemon's node, and the node's volumes other than cluster
 // volumes.
-func (c *Client) NodeVolumes(ctx context.Context) (node state.SwarmNode, list []state.Volume, err error) {
+func (c *Client) NodeAndVolumes(ctx context.Context) (node state.SwarmNode, list []state.Volume, err error) {
 	err = c.do(ctx, "list volumes", func(ctx context.Context) error {
 		info, err := c.api.Info(ctx)
 		if err != nil {

@@ -37,9 +37,9 @@ func writableContainerMounts(one container.InspectResponse, volumes map[string]s
 	}))
 }
 
-// NameRecreations sets the Hostname of each Recreation whose data are stored under the hostname that Docker generated
+// MatchRecreationHostnamesToData sets the Hostname of each Recreation whose data are stored under the hostname that Docker generated
 // for the original container.
-func (c *Client) NameRecreations(ctx context.Context, list []Recreation) error {
+func (c *Client) MatchRecreationHostnamesToData(ctx context.Context, list []Recreation) error {
 	former := make([]container.Config, len(list))
 	mounts := make([][]WritableMount, len(list))
 	for i, r := range list {
@@ -56,10 +56,10 @@ func (c *Client) NameRecreations(ctx context.Context, list []Recreation) error {
 	}
 	h, err := c.Hostnames.withSearchResults(ctx, mounts...)
 	for i, was := range former {
-		usesFormerHostname := func(n DataName) bool { return n.matchesHostname(was.Hostname) }
+		usesFormerHostname := func(n ErlangDataDirectory) bool { return n.matchesHostname(was.Hostname) }
 		if slices.ContainsFunc(h.directoriesIn(mounts[i], was.Env), usesFormerHostname) {
 			list[i].Hostname = was.Hostname
-			h.Report(KeptHostname{Name: list[i].Name, Hostname: was.Hostname})
+			h.Report(DataHostnameNotice{WorkloadName: list[i].Name, Hostname: was.Hostname})
 		}
 	}
 	return err
@@ -79,10 +79,10 @@ func (r Recreation) createRequestWithHostname() (createRequest, error) {
 	return asked, nil
 }
 
-// NameContainers recreates each stopped container whose data are stored under the generated hostname of another
+// MatchContainerHostnamesToData recreates each stopped container whose data are stored under the generated hostname of another
 // container, as happens after a volume is restored. The new container gets that hostname. An old container that has
 // ever run is kept under another name. The map holds the errors by container name.
-func (c *Client) NameContainers(ctx context.Context, names []string, restoreID string) (map[string]error, error) {
+func (c *Client) MatchContainerHostnamesToData(ctx context.Context, names []string, restoreID string) (map[string]error, error) {
 	list, names, err := c.inspectExistingContainers(ctx, names)
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ func (c *Client) NameContainers(ctx context.Context, names []string, restoreID s
 			h.reportFixedHostnameMismatch(names[i], one.Config.Hostname, h.directoriesIn(mounts[i], one.Config.Env))
 			continue
 		}
-		dataHostnames := lists.Map(h.directoriesIn(mounts[i], one.Config.Env), DataName.hostname)
+		dataHostnames := lists.Map(h.directoriesIn(mounts[i], one.Config.Env), ErlangDataDirectory.hostname)
 		hostnames := lists.Filter(dataHostnames, generatedHostnamePattern.MatchString)
 		isAsInBackup := one.State.Status == container.StateCreated && slices.Contains(hostnames, one.Config.Hostname)
 		if len(hostnames) == 0 || isAsInBackup {
@@ -125,7 +125,7 @@ func (c *Client) NameContainers(ctx context.Context, names []string, restoreID s
 				return false
 			}
 			directories := h.directoriesIn(writableContainerMounts(o, nil), nil)
-			return slices.Contains(lists.Map(directories, DataName.hostname), hostname)
+			return slices.Contains(lists.Map(directories, ErlangDataDirectory.hostname), hostname)
 		}
 		if slices.ContainsFunc(slices.Concat(list, others), ownsData) {
 			continue
@@ -140,7 +140,7 @@ func (c *Client) NameContainers(ctx context.Context, names []string, restoreID s
 }
 
 func (c *Client) replaceContainer(ctx context.Context, old container.InspectResponse, r Recreation) error {
-	definitions, err := c.Definitions(ctx, []string{r.Name})
+	definitions, err := c.ContainerDefinitions(ctx, []string{r.Name})
 	if err != nil {
 		return err
 	}
@@ -157,12 +157,12 @@ func (c *Client) replaceContainer(ctx context.Context, old container.InspectResp
 		if old.State.Status == container.StateCreated {
 			err = c.api.ContainerRemove(ctx, old.ID, container.RemoveOptions{})
 		} else {
-			err = c.stopAndRenameContainer(ctx, old, r.Name+state.AsideInfix+r.RestoreID)
+			err = c.stopAndRenameContainer(ctx, old, r.Name+state.SetAsideNameInfix+r.RestoreID)
 		}
 		if err != nil {
 			return err
 		}
-		c.Hostnames.Report(KeptHostname{Name: r.Name, Hostname: r.Hostname})
+		c.Hostnames.Report(DataHostnameNotice{WorkloadName: r.Name, Hostname: r.Hostname})
 		return c.api.ContainerRename(ctx, id, r.Name)
 	})
 }

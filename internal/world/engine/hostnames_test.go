@@ -13,13 +13,13 @@ import (
 )
 
 // filedAs returns a search that finds NODE:HOSTNAME pairs in the volume mq, the oldest first.
-func filedAs(pairs string, reported *string) Hostnames {
-	h := Hostnames{Report: func(k KeptHostname) { *reported = "<" + k.Hostname + ">" }}
+func filedAs(pairs string, reported *string) DataHostnameFinder {
+	h := DataHostnameFinder{Report: func(k DataHostnameNotice) { *reported = "<" + k.Hostname + ">" }}
 	for i, pair := range strings.Fields(pairs) {
 		node, hostname, _ := strings.Cut(pair, ":")
-		h.foundDirectories = append(h.foundDirectories, DataName{Mount: WritableMount{Source: "mq"}, Name: "rabbit@" + hostname, ChangedAt: float64(i), NodeHostname: node})
+		h.foundDirectories = append(h.foundDirectories, ErlangDataDirectory{Mount: WritableMount{Source: "mq"}, Name: "rabbit@" + hostname, ChangedAt: float64(i), NodeHostname: node})
 	}
-	h.Search = func(context.Context, []WritableMount) ([]DataName, error) { return h.foundDirectories, nil }
+	h.Search = func(context.Context, []WritableMount) ([]ErlangDataDirectory, error) { return h.foundDirectories, nil }
 	return h
 }
 
@@ -69,7 +69,7 @@ func TestAContainerKeepsOnlyTheHostnameOfItsData(t *testing.T) {
 	} {
 		list := []Recreation{{NodeHostname: "old", Definition: Definition{Container: fmt.Appendf(nil, `{"Id": "aaaaaaaaaaaa00", "Config": {"Hostname": %q},
 			"HostConfig": {"NetworkMode": %q}, "NetworkSettings": {}, "Mounts": [{"Type": "volume", "Name": "mq", "RW": true}]}`, c.hostname, c.mode)}}}
-		if err := (&Client{Hostnames: filedAs(c.found, new(""))}).NameRecreations(t.Context(), list); err != nil {
+		if err := (&Client{Hostnames: filedAs(c.found, new(""))}).MatchRecreationHostnamesToData(t.Context(), list); err != nil {
 			t.Fatal(err)
 		}
 		if asked, err := list[0].createRequestWithHostname(); err != nil || asked.config.Hostname != c.want {

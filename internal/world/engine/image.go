@@ -23,9 +23,9 @@ type Image struct {
 	Bytes    int64  // Bytes is the total size of the image's layers.
 }
 
-// Image inspects the image to which a reference or ID resolves on this Docker daemon. It returns the zero Image if
+// InspectImage inspects the image to which a reference or ID resolves on this Docker daemon. It returns the zero Image if
 // there is none.
-func (c *Client) Image(ctx context.Context, reference string) (Image, error) {
+func (c *Client) InspectImage(ctx context.Context, reference string) (Image, error) {
 	return call(ctx, c, "inspect image", func(ctx context.Context) (Image, error) {
 		found, err := c.api.ImageInspect(ctx, reference)
 		if errdefs.IsNotFound(err) {
@@ -36,13 +36,13 @@ func (c *Client) Image(ctx context.Context, reference string) (Image, error) {
 	})
 }
 
-// ImageStore returns the kind of image store that the Docker daemon uses: state.StoreClassic or state.StoreContainerd.
-func (c *Client) ImageStore(ctx context.Context) (string, error) {
+// ImageStoreKind returns the kind of image store that the Docker daemon uses: state.ImageStoreClassic or state.ImageStoreContainerd.
+func (c *Client) ImageStoreKind(ctx context.Context) (string, error) {
 	info, err := c.Info(ctx)
 	if info.ContainerdImages {
-		return state.StoreContainerd, err
+		return state.ImageStoreContainerd, err
 	}
-	return state.StoreClassic, err
+	return state.ImageStoreClassic, err
 }
 
 // SaveImage returns the `docker save` archive of the images with the given IDs, which contains each shared layer once.
@@ -103,9 +103,9 @@ func (c *Client) TagImage(ctx context.Context, id, tag string) error {
 	})
 }
 
-// PullMissing pulls an image unless the Docker daemon already has one under that reference, so it never moves a tag.
+// PullImageIfMissing pulls an image unless the Docker daemon already has one under that reference, so it never moves a tag.
 // login is the encoded registry authentication, or "".
-func (c *Client) PullMissing(ctx context.Context, reference, login string) error {
+func (c *Client) PullImageIfMissing(ctx context.Context, reference, login string) error {
 	return c.do(ctx, "pull image", func(ctx context.Context) error {
 		if _, err := c.api.ImageInspect(ctx, reference); !errdefs.IsNotFound(err) {
 			return err
@@ -118,9 +118,9 @@ func (c *Client) PullMissing(ctx context.Context, reference, login string) error
 // matched because the status codes differ between Docker versions.
 var notInRegistryErrorPattern = regexp.MustCompile(`(?i)(manifest|name)[ _]unknown|unknown (tag|manifest)`)
 
-// AskRegistry makes Docker ask an image's registry whether it has the image, and for its digest. A refused login is
+// LookUpImageInRegistry makes Docker ask an image's registry whether it has the image, and for its digest. A refused login is
 // returned as an error, because the image may still exist.
-func (c *Client) AskRegistry(ctx context.Context, reference, login string) (state.RegistryAnswer, error) {
+func (c *Client) LookUpImageInRegistry(ctx context.Context, reference, login string) (state.RegistryAnswer, error) {
 	return call(ctx, c, "ask registry", func(ctx context.Context) (state.RegistryAnswer, error) {
 		found, err := c.api.DistributionInspect(ctx, reference, login)
 		if err != nil && notInRegistryErrorPattern.MatchString(err.Error()) {
@@ -130,9 +130,9 @@ func (c *Client) AskRegistry(ctx context.Context, reference, login string) (stat
 	})
 }
 
-// RemoveUnnamedImage removes an untagged image and the layers that no other image uses. It fails if the image has a tag
+// RemoveUntaggedImage removes an untagged image and the layers that no other image uses. It fails if the image has a tag
 // or a container uses it.
-func (c *Client) RemoveUnnamedImage(ctx context.Context, id string) error {
+func (c *Client) RemoveUntaggedImage(ctx context.Context, id string) error {
 	return c.do(ctx, "remove image", func(ctx context.Context) error {
 		found, err := c.api.ImageInspect(ctx, id)
 		switch {

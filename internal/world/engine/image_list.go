@@ -55,7 +55,7 @@ func digestsWithRepository(i image.Summary, containers []container.Summary) []st
 		}
 	}
 	return lists.Set(lists.Map(names, func(name string) string {
-		return state.ImageRepository(state.LocalTag(name)) + "@" + i.ID
+		return state.ImageRepository(state.LoadedImageTag(name)) + "@" + i.ID
 	}))
 }
 
@@ -68,7 +68,7 @@ func (c *Client) pointContainerAtRebuiltImage(ctx context.Context, o *container.
 		return
 	}
 	tagged := lists.Find(images, func(i image.Summary) bool {
-		return slices.Contains(i.RepoTags, state.LocalTag(found.Config.Image))
+		return slices.Contains(i.RepoTags, state.LoadedImageTag(found.Config.Image))
 	})
 	isSameManifest := func(m image.ManifestSummary) bool {
 		return m.Descriptor.Digest == found.ImageManifestDescriptor.Digest

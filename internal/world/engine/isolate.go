@@ -24,9 +24,9 @@ import (
 const (
 	drillLogDriver   = "json-file"
 	drillOOMScoreAdj = 1000
-	// HoldLabel, followed by a service's name, is a label on the node of a drill's sandbox. While its value is "true",
+	// BlockStartLabelPrefix, followed by a service's name, is a label on the node of a drill's sandbox. While its value is "true",
 	// that service does not start.
-	HoldLabel = "hold."
+	BlockStartLabelPrefix = "hold."
 )
 
 var (
@@ -37,19 +37,19 @@ var (
 	optionalCapabilities = strings.Fields("IPC_LOCK SYS_NICE SYS_RESOURCE")
 )
 
-// Restriction records what a drill's isolation denies to a service or container.
-type Restriction struct {
-	// Needs names a privilege that the workload requires. If it is not "", the drill does not start the workload.
-	Needs string
-	// Without lists the host paths and devices that the workload does not get in the drill.
-	Without []string
+// DrillRestriction records what a drill's isolation denies to a service or container.
+type DrillRestriction struct {
+	// RequiredPrivilege names a privilege that the workload requires. If it is not "", the drill does not start the workload.
+	RequiredPrivilege string
+	// DeniedHostResources lists the host paths and devices that the workload does not get in the drill.
+	DeniedHostResources []string
 }
 
-func (r *Restriction) filterCapabilities(added []string) []string {
+func (r *DrillRestriction) filterCapabilities(added []string) []string {
 	return lists.Filter(added, func(name string) bool {
 		name = strings.TrimPrefix(strings.ToUpper(name), "CAP_")
 		if !slices.Contains(defaultCapabilities, name) && !slices.Contains(optionalCapabilities, name) {
-			r.Needs = "the capability " + name
+			r.RequiredPrivilege = "the capability " + name
 		}
 		return slices.Contains(defaultCapabilities, name)
 	})
@@ -57,21 +57,21 @@ func (r *Restriction) filterCapabilities(added []string) []string {
 
 // allowsBindMount reports whether a drill may bind-mount a host path, and records a refused path in r. It
 // refuses a template with a placeholder near the root, which could expand to a system directory.
-func (r *Restriction) allowsBindMount(source string) bool {
+func (r *DrillRestriction) allowsBindMount(source string) bool {
 	fixed, _, isTemplate := strings.Cut(source, "{{")
 	if isTemplate {
 		fixed = path.Dir(fixed)
 	}
-	if path.IsAbs(fixed) && applications.IsData(path.Clean(fixed), "") && applications.IsData(path.Clean(source), "") {
+	if path.IsAbs(fixed) && applications.IsDataPath(path.Clean(fixed), "") && applications.IsDataPath(path.Clean(source), "") {
 		return true
 	}
 	if source != "/etc/localtime" && source != "/etc/timezone" {
-		r.Without = append(r.Without, source)
+		r.DeniedHostResources = append(r.DeniedHostResources, source)
 	}
 	return false
 }
 
-func (r *Restriction) filterMounts(all []mount.Mount) (allowed []mount.Mount) {
+func (r *DrillRestriction) filterMounts(all []mount.Mount) (allowed []mount.Mount) {
 	for _, m := range all {
 		plain := mount.Mount{
 			Type: m.Type, Source: m.Source, Target: m.Target, ReadOnly: m.ReadOnly, TmpfsOptions: m.TmpfsOptions,
@@ -87,7 +87,7 @@ func (r *Restriction) filterMounts(all []mount.Mount) (allowed []mount.Mount) {
 				allowed = append(allowed, plain)
 			}
 		default:
-			r.Without = append(r.Without, m.Source)
+			r.DeniedHostResources = append(r.DeniedHostResources, m.Source)
 		}
 	}
 	return allowed
@@ -100,10 +100,10 @@ func isolatedNetwork(n network.Inspect, driver string) network.Inspect {
 	}
 }
 
-// IsolateObjects returns a backup's Swarm objects in the restricted form in which a drill creates them, and the
+// IsolateObjectsForDrill returns a backup's Swarm objects in the restricted form in which a drill creates them, and the
 // restrictions keyed by service name. Every service that was meant to run is marked as having had a running task, so
 // that the restore waits for it.
-func IsolateObjects(backedUp *swarmobjects.Objects) (*swarmobjects.Objects, map[string]Restriction) {
+func IsolateObjectsForDrill(backedUp *swarmobjects.Objects) (*swarmobjects.Objects, map[string]DrillRestriction) {
 	out := &swarmobjects.Objects{
 		Configs:    backedUp.Configs,
 		Predefined: backedUp.Predefined,
@@ -117,13 +117,13 @@ func IsolateObjects(backedUp *swarmobjects.Objects) (*swarmobjects.Objects, map[
 			out.Networks = append(out.Networks, isolatedNetwork(n, "overlay"))
 		}
 	}
-	restrictions := map[string]Restriction{}
+	restrictions := map[string]DrillRestriction{}
 	for _, s := range backedUp.Services {
-		var r Restriction
+		var r DrillRestriction
 		name := s.Spec.Name
 		spec := r.isolateServiceSpec(s.Spec, out)
 		restrictions[name] = r
-		if r.Needs != "" {
+		if r.RequiredPrivilege != "" {
 			continue
 		}
 		out.Services = append(out.Services, swarm.Service{ID: s.ID, Meta: s.Meta, Spec: spec})
@@ -137,10 +137,10 @@ func IsolateObjects(backedUp *swarmobjects.Objects) (*swarmobjects.Objects, map[
 	return out, restrictions
 }
 
-func (r *Restriction) isolateServiceSpec(original swarm.ServiceSpec, objects *swarmobjects.Objects) swarm.ServiceSpec {
+func (r *DrillRestriction) isolateServiceSpec(original swarm.ServiceSpec, objects *swarmobjects.Objects) swarm.ServiceSpec {
 	c := original.TaskTemplate.ContainerSpec
 	if c == nil {
-		r.Needs = "a runtime other than containers"
+		r.RequiredPrivilege = "a runtime other than containers"
 		return swarm.ServiceSpec{}
 	}
 	task := swarm.TaskSpec{
@@ -157,7 +157,7 @@ func (r *Restriction) isolateServiceSpec(original swarm.ServiceSpec, objects *sw
 			OomScoreAdj:    drillOOMScoreAdj,
 		},
 	}
-	task.Placement = &swarm.Placement{Constraints: []string{"node.labels." + HoldLabel + original.Name + "!=true"}}
+	task.Placement = &swarm.Placement{Constraints: []string{"node.labels." + BlockStartLabelPrefix + original.Name + "!=true"}}
 	// The memory limit is kept, because programs size their heaps by it.
 	if o := original.TaskTemplate.Resources; o != nil && o.Limits != nil {
 		task.Resources = &swarm.ResourceRequirements{Limits: &swarm.Limit{MemoryBytes: o.Limits.MemoryBytes}}
@@ -166,13 +166,13 @@ func (r *Restriction) isolateServiceSpec(original swarm.ServiceSpec, objects *sw
 	networks := slices.Concat(original.TaskTemplate.Networks, original.Networks)
 	for _, at := range networks {
 		if at.Target == network.NetworkHost || objects.Predefined[at.Target] == network.NetworkHost {
-			r.Needs = "the host's network"
+			r.RequiredPrivilege = "the host's network"
 		}
 		task.Networks = append(task.Networks, swarm.NetworkAttachmentConfig{Target: at.Target, Aliases: at.Aliases})
 	}
 	for _, secret := range c.Secrets {
 		if !slices.ContainsFunc(objects.Secrets, func(s swarm.Secret) bool { return s.Spec.Name == secret.SecretName }) {
-			r.Needs = "the plugin of the secret " + secret.SecretName
+			r.RequiredPrivilege = "the plugin of the secret " + secret.SecretName
 		}
 	}
 	spec := swarm.ServiceSpec{Annotations: original.Annotations, Mode: original.Mode, TaskTemplate: task}
@@ -182,9 +182,9 @@ func (r *Restriction) isolateServiceSpec(original swarm.ServiceSpec, objects *sw
 	return spec
 }
 
-// Isolated returns the container's definition in the restricted form in which a drill creates it, and what was denied.
+// IsolateForDrill returns the container's definition in the restricted form in which a drill creates it, and what was denied.
 // If the container needs privileges, the returned definition is empty and can't be created.
-func (d Definition) Isolated() (_ Definition, r Restriction) {
+func (d Definition) IsolateForDrill() (_ Definition, r DrillRestriction) {
 	var c container.InspectResponse
 	if json.Unmarshal(d.Container, &c) != nil || c.ContainerJSONBase == nil || c.HostConfig == nil {
 		return Definition{}, r
@@ -215,24 +215,24 @@ func (d Definition) Isolated() (_ Definition, r Restriction) {
 	}
 	// The recorded mounts replace --volumes-from if its container is gone, so the same limits apply to them.
 	c.Mounts = slices.DeleteFunc(c.Mounts, func(m container.MountPoint) bool {
-		return m.Type == mount.TypeBind && !new(Restriction).allowsBindMount(m.Source)
+		return m.Type == mount.TypeBind && !new(DrillRestriction).allowsBindMount(m.Source)
 	})
 	for i := range c.Mounts {
 		c.Mounts[i].Propagation = ""
 	}
 	if len(h.Devices)+len(h.DeviceRequests) > 0 {
-		r.Without = append(r.Without, "its devices")
+		r.DeniedHostResources = append(r.DeniedHostResources, "its devices")
 	}
 	switch {
 	case h.Privileged:
-		r.Needs = "privileges"
+		r.RequiredPrivilege = "privileges"
 	case h.NetworkMode.IsHost():
-		r.Needs = "the host's network"
+		r.RequiredPrivilege = "the host's network"
 	case h.PidMode.IsHost(), h.IpcMode.IsHost(), h.UTSMode.IsHost():
-		r.Needs = "the host's namespaces"
+		r.RequiredPrivilege = "the host's namespaces"
 	}
 	raw, err := json.Marshal(c)
-	if err != nil || r.Needs != "" {
+	if err != nil || r.RequiredPrivilege != "" {
 		return Definition{}, r
 	}
 	return Definition{

@@ -33,8 +33,8 @@ func TestIsolatedServicesHaveNothingOfTheHost(t *testing.T) {
 		{"Spec":{"Name":"real1","TaskTemplate":{"ContainerSpec":{"CapabilityAdd":["CAP_SYS_ADMIN"]}}}},
 		{"Spec":{"Name":"real2","TaskTemplate":{"ContainerSpec":{},"Networks":[{"Target":"h"}]}}},
 		{"Spec":{"Name":"real3","TaskTemplate":{"Runtime":"plugin"}}}]}`, func(held *swarmobjects.Objects) *swarmobjects.Objects {
-		out, restrictions := IsolateObjects(held)
-		if len(out.Tasks["web"]) != 1 || len(restrictions["web"].Without) != 5 {
+		out, restrictions := IsolateObjectsForDrill(held)
+		if len(out.Tasks["web"]) != 1 || len(restrictions["web"].DeniedHostResources) != 5 {
 			t.Errorf("web is awaited with %v, and restricted by %v", out.Tasks, restrictions["web"])
 		}
 		return out
@@ -43,7 +43,7 @@ func TestIsolatedServicesHaveNothingOfTheHost(t *testing.T) {
 
 func TestIsolatedContainersHaveNothingOfTheHost(t *testing.T) {
 	filter := func(d Definition) Definition {
-		d, _ = d.Isolated()
+		d, _ = d.IsolateForDrill()
 		return d
 	}
 	expectFiltered(t, `{"volumes":[{"Name":"kept","Driver":"real","Options":{"o":"real"}}], "networks":[{"Name":"kept","Driver":"real"}],

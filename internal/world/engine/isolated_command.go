@@ -21,8 +21,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// TrialVolume is the directory in which the temporary container of a drill's command receives its files.
-const TrialVolume = "/requeen-drill"
+// IsolatedCommandDirectory is the directory in which the temporary container of a drill's command receives its files.
+const IsolatedCommandDirectory = "/requeen-drill"
 
 // isolatedCommandLabelValue is the value of state.HolderLabel on the container that runs a drill's isolated command.
 const isolatedCommandLabelValue = "a drill"
@@ -33,24 +33,24 @@ const isolatedCommandLabelValue = "a drill"
 // consumed when a container exits, and nothing else would reveal that loss.
 const isolatedCommandScript = `read -r _ || exit; { "$@"; printf '%s%03d' "$0" $?; } </dev/null & read -r _`
 
-// ErrNoShell is returned by RunTrial if the image has no sh.
+// ErrNoShell is returned by RunIsolatedCommand if the image has no sh.
 var ErrNoShell = errors.New("its image has no shell")
 
-// Trial is a command that runs on a copy of some files, in a temporary container without a network and without access
+// IsolatedCommand is a command that runs on a copy of some files, in a temporary container without a network and without access
 // to the host's files. Drills use it to start a database from a backup.
-type Trial struct {
+type IsolatedCommand struct {
 	Image string
 	// User has the form UID:GID.
 	User    string
 	Command []string
-	// Files is a tar archive, which is unpacked in TrialVolume.
-	Files          io.Reader
+	// FilesArchive is a tar archive, which is unpacked in IsolatedCommandDirectory.
+	FilesArchive   io.Reader
 	Stdout, Stderr io.Writer
 }
 
-// RunTrial runs a command in a new, isolated container, and returns the command's exit status after all its output has
+// RunIsolatedCommand runs a command in a new, isolated container, and returns the command's exit status after all its output has
 // been written. By then the container and its files have been removed.
-func (c *Client) RunTrial(ctx context.Context, t Trial) (int, error) {
+func (c *Client) RunIsolatedCommand(ctx context.Context, t IsolatedCommand) (int, error) {
 	status, err := call(ctx, c, "start a database from a backup", func(ctx context.Context) (_ int, err error) {
 		c.removeUnstartedDrillContainers(ctx)
 		name := "requeen-drill-" + strings.ToLower(rand.Text())
@@ -67,19 +67,19 @@ func (c *Client) RunTrial(ctx context.Context, t Trial) (int, error) {
 	return status, err
 }
 
-func (c *Client) runIsolatedCommand(ctx context.Context, name string, t Trial) (int, error) {
+func (c *Client) runIsolatedCommand(ctx context.Context, name string, t IsolatedCommand) (int, error) {
 	config := &container.Config{
 		Image:      t.Image,
 		Entrypoint: append([]string{"sh", "-c", isolatedCommandScript, name}, t.Command...),
 		User:       t.User, WorkingDir: "/",
 		OpenStdin: true, StdinOnce: true, AttachStdin: true, AttachStdout: true, AttachStderr: true,
 		StopSignal:  "SIGKILL",
-		Labels:      map[string]string{state.HolderLabel: isolatedCommandLabelValue, state.BackupLabel: "false"},
+		Labels:      map[string]string{state.HolderLabel: isolatedCommandLabelValue, state.BackupOptOutLabel: "false"},
 		Healthcheck: &container.HealthConfig{Test: []string{"NONE"}},
 	}
 	host := &container.HostConfig{
 		AutoRemove: true, NetworkMode: "none", SecurityOpt: []string{"no-new-privileges"}, OomScoreAdj: 900,
-		Mounts:    []mount.Mount{{Type: mount.TypeVolume, Target: TrialVolume}},
+		Mounts:    []mount.Mount{{Type: mount.TypeVolume, Target: IsolatedCommandDirectory}},
 		LogConfig: container.LogConfig{Type: "none"},
 	}
 	// The creation can't be cancelled, because Docker would finish it unnoticed and leave the container behind.
@@ -101,7 +101,7 @@ func (c *Client) runIsolatedCommand(ctx context.Context, name string, t Trial) (
 	if err := c.api.CopyToContainer(ctx, name, "/", passwdArchive(t.User), container.CopyToContainerOptions{}); err != nil {
 		return 0, err
 	}
-	if err := c.api.CopyToContainer(ctx, name, TrialVolume, t.Files, container.CopyToContainerOptions{}); err != nil {
+	if err := c.api.CopyToContainer(ctx, name, IsolatedCommandDirectory, t.FilesArchive, container.CopyToContainerOptions{}); err != nil {
 		return 0, err
 	}
 	if _, err := io.WriteString(attached.Conn, "\n"); err != nil {

@@ -32,7 +32,7 @@ const (
 	labelExpiringKeeper = "io.requeen.expiring"
 )
 
-// AnonymousVolume is an anonymous volume of a service's container, which KeepVolumes preserves when the service is
+// AnonymousVolume is an anonymous volume of a service's container, which PreserveAnonymousVolumes preserves when the service is
 // stopped.
 type AnonymousVolume struct {
 	Service, Name, Target string
@@ -41,10 +41,10 @@ type AnonymousVolume struct {
 	Expires bool // Expires reports that the keeper and the volume may be removed after a week.
 }
 
-// KeepVolumes preserves the anonymous volumes of the services' containers by creating a keeper, a never-started
+// PreserveAnonymousVolumes preserves the anonymous volumes of the services' containers by creating a keeper, a never-started
 // container that mounts them, for each container that has none yet. It returns these volumes even if there is an error.
 // If a service gets a new keeper, its expired keepers are removed together with their volumes.
-func (c *Client) KeepVolumes(ctx context.Context, services []string, now time.Time) ([]AnonymousVolume, error) {
+func (c *Client) PreserveAnonymousVolumes(ctx context.Context, services []string, now time.Time) ([]AnonymousVolume, error) {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (c *Client) preserveTaskAnonymousVolumes(
 	}
 	expires := len(keepers) > 0
 	config := &container.Config{Image: task.ImageID, Entrypoint: []string{"/never-started"},
-		Labels: map[string]string{state.HolderLabel: volumeKeeperLabelPrefix + service, state.BackupLabel: "false"}}
+		Labels: map[string]string{state.HolderLabel: volumeKeeperLabelPrefix + service, state.BackupOptOutLabel: "false"}}
 	if expires {
 		config.Labels[labelExpiringKeeper] = service
 	}

@@ -65,7 +65,7 @@ func TestWhichKeepersAreDeleted(t *testing.T) {
 			}
 			answers["GET /containers/json"] = answer{status: http.StatusOK, body: string(list)}
 			r := newReplay(t, "1.41", answers)
-			if _, err := r.client().KeepVolumes(t.Context(), []string{"shop"}, now); (err != nil) != c.fails {
+			if _, err := r.client().PreserveAnonymousVolumes(t.Context(), []string{"shop"}, now); (err != nil) != c.fails {
 				t.Errorf("the error is %v", err)
 			}
 			var got []string

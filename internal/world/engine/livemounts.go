@@ -15,9 +15,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// LiveMounts returns the mounts of the running containers that are backed by a host directory and that isWanted
+// RunningContainerMounts returns the mounts of the running containers that are backed by a host directory and that isWanted
 // accepts.
-func (c *Client) LiveMounts(
+func (c *Client) RunningContainerMounts(
 	ctx context.Context, isWanted func(state.LiveMount) bool,
 ) (mounts []state.LiveMount, _ error) {
 	containers, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})

@@ -12,9 +12,9 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 )
 
-// WorkloadContainers returns container IDs, newest first, keyed by the name of their service or standalone container.
+// ContainerIDsByWorkload returns container IDs, newest first, keyed by the name of their service or standalone container.
 // It lists only running containers unless all is true.
-func (c *Client) WorkloadContainers(ctx context.Context, all bool) (map[string][]string, error) {
+func (c *Client) ContainerIDsByWorkload(ctx context.Context, all bool) (map[string][]string, error) {
 	return call(ctx, c, "list containers", func(ctx context.Context) (map[string][]string, error) {
 		list, err := c.api.ContainerList(ctx, container.ListOptions{All: all})
 		ids := map[string][]string{}
@@ -28,8 +28,8 @@ func (c *Client) WorkloadContainers(ctx context.Context, all bool) (map[string][
 	})
 }
 
-// LastLines returns the last count lines of a container's log, without empty lines.
-func (c *Client) LastLines(ctx context.Context, id string, count int) ([]string, error) {
+// LastLogLines returns the last count lines of a container's log, without empty lines.
+func (c *Client) LastLogLines(ctx context.Context, id string, count int) ([]string, error) {
 	return call(ctx, c, "read log", func(ctx context.Context) ([]string, error) {
 		options := container.LogsOptions{ShowStdout: true, ShowStderr: true, Tail: strconv.Itoa(count)}
 		stream, err := c.api.ContainerLogs(ctx, id, options)

@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// PlaceService replaces the user's own placement constraints of a service. It keeps the constraints that requeen has
+// SetUserConstraints replaces the user's own placement constraints of a service. It keeps the constraints that requeen has
 // added.
-func (c *Client) PlaceService(ctx context.Context, name string, constraints []string) error {
+func (c *Client) SetUserConstraints(ctx context.Context, name string, constraints []string) error {
 	return c.rescale(ctx, "place a service", name, func(spec *swarm.ServiceSpec) error {
 		was := placedBy(spec)
 		own := state.OwnConstraints(was)
@@ -34,18 +34,18 @@ func (c *Client) PlaceService(ctx context.Context, name string, constraints []st
 	})
 }
 
-// ResetService prepares a service that a move has stopped to run on its old node again. It restores the service's image
+// ResetMovedService prepares a service that a move has stopped to run on its old node again. It restores the service's image
 // reference if a restore has changed it. It also mounts the service's former anonymous volumes by name, because a new
 // task would get empty ones.
-func (c *Client) ResetService(ctx context.Context, was state.MovedService) error {
+func (c *Client) ResetMovedService(ctx context.Context, was state.MovedService) error {
 	return c.rescale(ctx, "reset a service", was.Name, func(spec *swarm.ServiceSpec) error {
 		task := spec.TaskTemplate.ContainerSpec
 		if task == nil || !resting(spec) {
 			return errUnchanged
 		}
 		isChanged := false
-		hasLostPin := state.IsPinned(was.Image) && task.Image == state.LocalTag(was.Image)
-		if state.IsPinOf(task.Image, was.Image) || hasLostPin {
+		hasLostPin := state.IsPinnedImage(was.Image) && task.Image == state.LoadedImageTag(was.Image)
+		if state.IsPinnedFormOfTag(task.Image, was.Image) || hasLostPin {
 			task.Image = was.Image
 			isChanged = true
 		}
@@ -109,11 +109,11 @@ func (c *Client) SetRestartPolicies(ctx context.Context, list []state.MovedConta
 	return c.forEachExistingContainer(ctx, "change the restart policy", list, update)
 }
 
-// RemoveRestored stops and removes the listed containers that a restore has created, and leaves the others alone. It
+// RemoveRestoredContainers stops and removes the listed containers that a restore has created, and leaves the others alone. It
 // keeps their volumes.
-func (c *Client) RemoveRestored(ctx context.Context, list []state.MovedContainer) error {
+func (c *Client) RemoveRestoredContainers(ctx context.Context, list []state.MovedContainer) error {
 	remove := func(_ *state.MovedContainer, one container.InspectResponse) error {
-		if one.Config.Labels[state.OriginLabel] == "" {
+		if one.Config.Labels[state.ContainerOriginLabel] == "" {
 			return nil
 		}
 		if err := c.api.ContainerStop(ctx, one.ID, container.StopOptions{}); err != nil {
@@ -124,11 +124,11 @@ func (c *Client) RemoveRestored(ctx context.Context, list []state.MovedContainer
 	return c.forEachExistingContainer(ctx, "remove containers", list, remove)
 }
 
-// SetContainersAside stops the containers, disables their restarts and renames them with the suffix id, as a restore
+// StopAndRenameContainers stops the containers, disables their restarts and renames them with the suffix id, as a restore
 // does with the containers that it replaces.
-func (c *Client) SetContainersAside(ctx context.Context, list []state.MovedContainer, id string) error {
+func (c *Client) StopAndRenameContainers(ctx context.Context, list []state.MovedContainer, id string) error {
 	rename := func(m *state.MovedContainer, one container.InspectResponse) error {
-		return c.stopAndRenameContainer(ctx, one, m.Name+state.AsideInfix+id)
+		return c.stopAndRenameContainer(ctx, one, m.Name+state.SetAsideNameInfix+id)
 	}
 	return c.forEachExistingContainer(ctx, "rename containers", list, rename)
 }

@@ -179,7 +179,7 @@ func (c *Client) bringNetwork(ctx context.Context, held, now *swarmobjects.Objec
 		return nil
 	}
 	for _, o := range now.Networks { // a manager would take it, and never start what is in it
-		if subnet := state.Overlapping(subnets, swarmobjects.NetworkSpec(o).Subnets); subnet != "" {
+		if subnet := state.FirstOverlappingSubnet(subnets, swarmobjects.NetworkSpec(o).Subnets); subnet != "" {
 			return &Error{Call: "create network " + n.Name, Kind: ErrTaken,
 				Cause: fmt.Errorf("network %s was created after the plan was made, and uses the subnet %s", o.Name, subnet)}
 		}

@@ -45,10 +45,10 @@ func (r Recreation) registryLogin(ctx context.Context) string {
 	return r.Login(ctx, r.Image)
 }
 
-// Recreate creates a container from its definition, without starting it, unless the Docker daemon already has that
+// RecreateContainer creates a container from its definition, without starting it, unless the Docker daemon already has that
 // container. A different container with the same name is stopped and renamed, and aside is its new name. An interrupted
 // call can be repeated.
-func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err error) {
+func (c *Client) RecreateContainer(ctx context.Context, r Recreation) (aside string, err error) {
 	asked, err := r.createRequestWithHostname()
 	if err != nil {
 		return "", err
@@ -60,7 +60,7 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 		}
 		id, err := c.createUnderTemporaryName(ctx, r, asked)
 		if err == nil && isTaken {
-			aside = r.Name + state.AsideInfix + r.RestoreID
+			aside = r.Name + state.SetAsideNameInfix + r.RestoreID
 			err = c.stopAndRenameContainer(ctx, other, aside)
 		}
 		if err != nil {
@@ -70,9 +70,9 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 	})
 }
 
-// StageContainer prepares the recreation of a container: it creates the container's networks, and pulls its image
+// PrepareNetworksAndImage prepares the recreation of a container: it creates the container's networks, and pulls its image
 // unless the image is loaded from a backup.
-func (c *Client) StageContainer(ctx context.Context, r Recreation, isImageLoaded bool) error {
+func (c *Client) PrepareNetworksAndImage(ctx context.Context, r Recreation, isImageLoaded bool) error {
 	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ func (c *Client) stopAndRenameContainer(ctx context.Context, other container.Ins
 // createUnderTemporaryName creates a container under a temporary name, together with the image, volumes and networks
 // that it needs. It returns the container's ID.
 func (c *Client) createUnderTemporaryName(ctx context.Context, r Recreation, asked createRequest) (id string, err error) {
-	name := r.Name + state.UnfinishedEnding
+	name := r.Name + state.UnfinishedNameSuffix
 	if err := c.api.ContainerRemove(ctx, name, container.RemoveOptions{}); err != nil && !errdefs.IsNotFound(err) {
 		return "", err
 	}
@@ -150,7 +150,7 @@ func (c *Client) createUnderTemporaryName(ctx context.Context, r Recreation, ask
 		return "", err
 	}
 	now, _ := time.Parse(time.RFC3339Nano, info.SystemTime)
-	asked.config.Labels[state.OriginLabel] = fmt.Sprintf("%s@%d", asked.originalContainerID, now.Unix())
+	asked.config.Labels[state.ContainerOriginLabel] = fmt.Sprintf("%s@%d", asked.originalContainerID, now.Unix())
 	first := &network.NetworkingConfig{} // Before API 1.44, Docker accepts only one network at creation.
 	if e := asked.endpoints[asked.primaryNetwork]; e != nil {
 		first.EndpointsConfig = map[string]*network.EndpointSettings{asked.primaryNetwork: e}
@@ -176,7 +176,7 @@ func (c *Client) findLocalImage(
 ) (reference string, isTagTaken bool, err error) {
 	// Images that differ only in their settings have the same layers, so layers count only if no image has the ID.
 	exact, _ := c.api.ImageInspect(ctx, id)
-	for _, reference := range []string{r.Image, state.LocalTag(r.Image), id} {
+	for _, reference := range []string{r.Image, state.LoadedImageTag(r.Image), id} {
 		found, err := c.api.ImageInspect(ctx, reference)
 		if errdefs.IsNotFound(err) {
 			continue
@@ -205,7 +205,7 @@ func substituteImageTag(id string) string { return "localhost/instead-of:" + sta
 // ownRepositoryDigestIndex returns the index of the entry in ImageDigests that belongs to the repository of r.Image, or
 // -1 if there is none.
 func (r Recreation) ownRepositoryDigestIndex() int {
-	prefix := state.ImageRepository(state.LocalTag(r.Image)) + "@"
+	prefix := state.ImageRepository(state.LoadedImageTag(r.Image)) + "@"
 	return slices.IndexFunc(r.ImageDigests, func(d string) bool { return strings.HasPrefix(d, prefix) })
 }
 
@@ -227,7 +227,7 @@ func (c *Client) IsImageGone(ctx context.Context, r Recreation) (bool, error) {
 	if at < 0 || state.IsLocalImage(r.Image) {
 		return true, nil
 	}
-	answer, err := c.AskRegistry(ctx, r.ImageDigests[at], r.registryLogin(ctx))
+	answer, err := c.LookUpImageInRegistry(ctx, r.ImageDigests[at], r.registryLogin(ctx))
 	return answer.Has == state.Absent, err
 }
 
@@ -240,7 +240,7 @@ func (c *Client) ensureOriginalImage(ctx context.Context, r Recreation, id strin
 	if err != nil || local != "" {
 		return local, err
 	}
-	tag := state.LocalTag(r.Image)
+	tag := state.LoadedImageTag(r.Image)
 	at := r.ownRepositoryDigestIndex()
 	err = errors.New("no registry is known to have it")
 	if at >= 0 {
@@ -257,7 +257,7 @@ func (c *Client) ensureOriginalImage(ctx context.Context, r Recreation, id strin
 	case err != nil:
 		return "", fmt.Errorf("the engine does not have its image %s, which can't be pulled: %w. %s", r.Image, err,
 			substitute)
-	case isTagTaken || state.IsPinned(r.Image):
+	case isTagTaken || state.IsPinnedImage(r.Image):
 		return r.ImageDigests[at], nil
 	}
 	return r.Image, c.api.ImageTag(ctx, r.ImageDigests[at], tag)

@@ -66,9 +66,9 @@ func (c *Client) ensureNetwork(ctx context.Context, n network.Summary) (string, 
 	return made.ID, err
 }
 
-// NetworksOf returns the node-local networks of all containers on one node, without duplicates. definitions is keyed by
+// LocalNetworksOfNode returns the node-local networks of all containers on one node, without duplicates. definitions is keyed by
 // state.ContainerID.
-func NetworksOf(definitions map[string]Definition, node string) (list []network.Summary) {
+func LocalNetworksOfNode(definitions map[string]Definition, node string) (list []network.Summary) {
 	for id, d := range definitions {
 		_, on := state.SplitContainerID(id)
 		for _, n := range d.Networks {

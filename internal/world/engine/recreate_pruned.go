@@ -8,9 +8,9 @@ import (
 	"github.com/containerd/errdefs"
 )
 
-// RecreatePruned creates a container again that was removed from this Docker daemon. It fails if one of the container's
+// RecreatePrunedContainer creates a container again that was removed from this Docker daemon. It fails if one of the container's
 // volumes was removed too, because the container would start on an empty volume.
-func (c *Client) RecreatePruned(ctx context.Context, r Recreation) error {
+func (c *Client) RecreatePrunedContainer(ctx context.Context, r Recreation) error {
 	asked, err := r.toCreateRequest(r.Volumes)
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (c *Client) RecreatePruned(ctx context.Context, r Recreation) error {
 		return nil
 	})
 	if err == nil {
-		_, err = c.Recreate(ctx, r)
+		_, err = c.RecreateContainer(ctx, r)
 	}
 	return err
 }

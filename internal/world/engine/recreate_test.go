@@ -47,7 +47,7 @@ func TestOnlyTheRegistrySaysThatAnImageIsGone(t *testing.T) {
 		"page not found": state.Unknown,
 	} {
 		c := newReplay(t, "1.51", map[string]answer{"GET /distribution/app:1/json": {status: 404, body: `{"message":"` + message + `"}`}}).client()
-		if have, _ := c.AskRegistry(t.Context(), "app:1", ""); have.Has != want {
+		if have, _ := c.LookUpImageInRegistry(t.Context(), "app:1", ""); have.Has != want {
 			t.Errorf("%s: %q, want %q", message, have.Has, want)
 		}
 	}

@@ -164,7 +164,7 @@ func usersAmong(list []container.Summary, p Place, names map[string]string) (use
 func (c *Client) UsersIn(ctx context.Context, cgroups []string) (users []User, others []string, _ error) {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	for _, cgroup := range cgroups {
-		s := lists.Pointer(list, func(s *container.Summary) bool { return strings.Contains(cgroup, s.ID) })
+		s := lists.FindPointer(list, func(s *container.Summary) bool { return strings.Contains(cgroup, s.ID) })
 		if isEndedContainer := s != nil && s.State == container.StateExited && s.Labels[labelServiceName] == ""; s == nil || isEndedContainer {
 			others = append(others, cgroup)
 		} else if !isHolderContainer(*s) {

@@ -131,7 +131,7 @@ func (c *Client) changeRestores(ctx context.Context, change func(labels map[stri
 
 // recordOf is the record of a restore, nil where there is none that can be read.
 func recordOf(labels map[string]string, id string) *state.RestoreRecord {
-	return lists.Pointer(state.RestoreRecords(labels), func(r *state.RestoreRecord) bool { return r.ID == id && r.Backup != "" })
+	return lists.FindPointer(state.RestoreRecords(labels), func(r *state.RestoreRecord) bool { return r.ID == id && r.Backup != "" })
 }
 
 // LeaveRestore takes services out of a restore's record, so that they may run before the restore has ended, and with

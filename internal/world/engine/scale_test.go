@@ -206,7 +206,7 @@ func TestServiceScaleCountsWhatRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f := health.Service(scale.Observed, "web"); f.Running != 1 || f.Wanted <= 1 {
+	if f := health.JudgeService(scale.Observed, "web"); f.Running != 1 || f.Wanted <= 1 {
 		t.Errorf("%+v", f)
 	}
 }

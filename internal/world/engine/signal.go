@@ -8,15 +8,15 @@ import (
 	"github.com/docker/docker/api/types/filters"
 )
 
-// SystemTime returns the current time of the Docker daemon's host in RFC 3339 format, as AwaitSignal expects it.
+// SystemTime returns the current time of the Docker daemon's host in RFC 3339 format, as AwaitSignalOrExit expects it.
 func (c *Client) SystemTime(ctx context.Context) (string, error) {
 	info, err := call(ctx, c, "read the engine's time", c.api.Info)
 	return info.SystemTime, err
 }
 
-// AwaitSignal waits until Docker has sent a signal to a container or the container has exited. It counts events from
+// AwaitSignalOrExit waits until Docker has sent a signal to a container or the container has exited. It counts events from
 // since, which is a result of SystemTime.
-func (c *Client) AwaitSignal(ctx context.Context, id, since string) error {
+func (c *Client) AwaitSignalOrExit(ctx context.Context, id, since string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	return c.do(ctx, "wait for the stop of a container", func(ctx context.Context) error {

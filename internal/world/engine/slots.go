@@ -21,11 +21,11 @@ import (
 // slotAssignmentTimeout is how long Swarm may take, in total, to assign all slots of a service to nodes.
 const slotAssignmentTimeout = 15 * time.Second
 
-// PlaceSlots starts each slot (replica) of a stopped service on the node that holds its data. homes lists those nodes
+// StartReplicasOnDataNodes starts each slot (replica) of a stopped service on the node that holds its data. homes lists those nodes
 // in slot order. The caller must call ResumeService or ReleaseService afterwards, even after an interruption. scale is
 // the replica count to use if the service has lost its own record, and restores are the IDs of the restores that the
 // service may be waiting for.
-func (c *Client) PlaceSlots(ctx context.Context, name, scale string, homes []state.Home, restores ...string) error {
+func (c *Client) StartReplicasOnDataNodes(ctx context.Context, name, scale string, homes []state.Home, restores ...string) error {
 	if len(lists.Set(homes)) < 2 {
 		return nil
 	}
@@ -50,8 +50,8 @@ func (c *Client) PlaceSlots(ctx context.Context, name, scale string, homes []sta
 	deadline := time.Now().Add(slotAssignmentTimeout)
 	others := lists.Map(nodes, func(n state.SwarmNode) string { return n.ID })
 	for i, home := range homes[:min(uint64(len(homes)), replicas)] {
-		n := lists.Pointer(nodes, func(n *state.SwarmNode) bool { return home.Is(n) && n.TakesTasks() })
-		if n == nil || len(placement.Unfulfilled(n, own)) > 0 {
+		n := lists.FindPointer(nodes, func(n *state.SwarmNode) bool { return home.Is(n) && n.TakesTasks() })
+		if n == nil || len(placement.UnsatisfiedConstraints(n, own)) > 0 {
 			return nil // The run's verdict reports the tasks that start without their data.
 		}
 		others = slices.DeleteFunc(others, func(id string) bool { return id == n.ID })
@@ -74,7 +74,7 @@ func needsPerReplicaPlacement(s swarm.Service) bool {
 	return writesOnNode(s) && isStoppedOrPartlyStarted(&s.Spec)
 }
 
-// isStoppedOrPartlyStarted reports whether a service is stopped, or is only partly started by PlaceSlots.
+// isStoppedOrPartlyStarted reports whether a service is stopped, or is only partly started by StartReplicasOnDataNodes.
 func isStoppedOrPartlyStarted(spec *swarm.ServiceSpec) bool {
 	return resting(spec) || slices.ContainsFunc(placedBy(spec), state.IsSlotConstraint)
 }

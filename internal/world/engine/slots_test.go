@@ -32,7 +32,7 @@ func TestAnInterruptedPlacementOfSlotsEndsAtTheWholeScale(t *testing.T) {
 	l.answers["GET /tasks"] = tasksOn("m3")
 	interrupted, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()
-	if c.PlaceSlots(interrupted, "web", "", []state.Home{"m3", "m1", "m2"}) == nil {
+	if c.StartReplicasOnDataNodes(interrupted, "web", "", []state.Home{"m3", "m1", "m2"}) == nil {
 		t.Fatal("the second slot has no node, and the third has started")
 	}
 	last := l.specs[len(l.specs)-1]

@@ -18,9 +18,9 @@ import (
 // went down with its host.
 var cleanStopExitCodes = []int{0, 130, 137, 143, 255}
 
-// ServiceStarts returns, by slot, the start attempts and uptime of a service's replicas on one node. It returns nil if
+// ServiceStartHistory returns, by slot, the start attempts and uptime of a service's replicas on one node. It returns nil if
 // the service does not exist.
-func (c *Client) ServiceStarts(ctx context.Context, name, nodeID string) (map[int]state.Starts, error) {
+func (c *Client) ServiceStartHistory(ctx context.Context, name, nodeID string) (map[int]state.StartHistory, error) {
 	const what = "list a service's starts"
 	s, err := c.service(ctx, what, name)
 	if errors.Is(err, ErrNoSuchService) {
@@ -34,12 +34,12 @@ func (c *Client) ServiceStarts(ctx context.Context, name, nodeID string) (map[in
 		return nil, err
 	}
 	now, err := c.hostTime(ctx)
-	return swarmobjects.StartsOn(&s, tasks, nodeID, now), err
+	return swarmobjects.ReplicaStartsOnNode(&s, tasks, nodeID, now), err
 }
 
-// ContainerStarts returns the start attempts and uptime of a standalone container under the key 0, in the same form as
-// ServiceStarts. It returns nil for a container that was removed or deliberately stopped.
-func (c *Client) ContainerStarts(ctx context.Context, name string) (map[int]state.Starts, error) {
+// ContainerStartHistory returns the start attempts and uptime of a standalone container under the key 0, in the same form as
+// ServiceStartHistory. It returns nil for a container that was removed or deliberately stopped.
+func (c *Client) ContainerStartHistory(ctx context.Context, name string) (map[int]state.StartHistory, error) {
 	found, _, err := c.inspectExistingContainers(ctx, []string{name})
 	if err != nil || len(found) == 0 {
 		return nil, err
@@ -49,17 +49,17 @@ func (c *Client) ContainerStarts(ctx context.Context, name string) (map[int]stat
 		return nil, err
 	}
 	if starts, isMeantToRun := startHistoryOf(found[0], now); isMeantToRun {
-		return map[int]state.Starts{0: starts}, nil
+		return map[int]state.StartHistory{0: starts}, nil
 	}
 	return nil, nil
 }
 
-func startHistoryOf(one container.InspectResponse, now time.Time) (_ state.Starts, isMeantToRun bool) {
+func startHistoryOf(one container.InspectResponse, now time.Time) (_ state.StartHistory, isMeantToRun bool) {
 	s := one.State
 	if !s.Running && !s.Restarting {
-		return state.Starts{}, s.Status == container.StateExited && !slices.Contains(cleanStopExitCodes, s.ExitCode)
+		return state.StartHistory{}, s.Status == container.StateExited && !slices.Contains(cleanStopExitCodes, s.ExitCode)
 	}
-	starts := state.Starts{Attempt: fmt.Sprint(one.ID, "/", one.RestartCount), HasFailedBefore: one.RestartCount > 0}
+	starts := state.StartHistory{Attempt: fmt.Sprint(one.ID, "/", one.RestartCount), HasFailedBefore: one.RestartCount > 0}
 	if startedAt, err := time.Parse(time.RFC3339Nano, s.StartedAt); err == nil && !s.Restarting {
 		starts.IsRunning = true
 		starts.Uptime = now.Sub(startedAt)

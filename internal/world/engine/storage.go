@@ -19,8 +19,8 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// Storage lists the Docker daemon's volumes, containers and images. The caller has to fill in the result's Paths.
-func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
+// ListStorage lists the Docker daemon's volumes, containers and images. The caller has to fill in the result's Paths.
+func (c *Client) ListStorage(ctx context.Context) (state.Storage, error) {
 	var s state.Storage
 	// Containers are listed first, so that the volumes and the image of a new container are listed too.
 	containers, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
@@ -90,7 +90,7 @@ var networkVolumeDriverKeywords = []string{
 func toLocalVolume(v *volume.Volume) state.LocalVolume {
 	out := state.LocalVolume{
 		Name: v.Name, Driver: v.Driver, Mountpoint: v.Mountpoint,
-		Excluded: state.OptsOut(v.Labels), MayShrink: v.Labels[state.MayShrinkLabel],
+		Excluded: state.OptsOutOfBackup(v.Labels), MayShrink: v.Labels[state.MayShrinkLabel],
 	}
 	if v.Driver == "local" {
 		out.Type = v.Options["type"]
@@ -122,7 +122,7 @@ func (c *Client) isTemporaryContainer(ctx context.Context, s container.Summary) 
 		return false, nil
 	case s.Labels[composeOneOffLabel] == "True" || s.State == container.StateRemoving:
 		return true, nil
-	case state.IsLeftByRestore(nameOf(s)): // A leftover is temporary unless somebody has started it again.
+	case state.IsRestoreLeftoverName(nameOf(s)): // A leftover is temporary unless somebody has started it again.
 		return s.State != container.StateRunning, nil
 	case s.Labels[composeServiceLabel] != "" || s.State == container.StateExited:
 		return false, nil
@@ -157,13 +157,13 @@ func toLocalContainer(s container.Summary, isTemporary bool) state.LocalContaine
 		ID:          s.ID,
 		Name:        nameOf(s),
 		Service:     s.Labels[labelServiceName],
-		Excluded:    state.OptsOut(s.Labels),
+		Excluded:    state.OptsOutOfBackup(s.Labels),
 		Image:       s.Image,
 		ImageID:     s.ImageID,
 		MayShrink:   s.Labels[state.MayShrinkLabel],
 		Running:     s.State == container.StateRunning || s.State == container.StatePaused,
 		Stack:       s.Labels[state.StackLabel],
-		Project:     s.Labels[state.ProjectLabel],
+		Project:     s.Labels[state.ComposeProjectLabel],
 		HealthCheck: healthStatusPattern.MatchString(s.Status),
 	}
 	if c.Service != "" && s.Created > 0 {
@@ -178,7 +178,7 @@ func toLocalContainer(s container.Summary, isTemporary bool) state.LocalContaine
 		c.IsStarting = justStartedStatusPattern.MatchString(s.Status)
 		c.Crashed = s.State == container.StateExited && !cleanStopStatusPattern.MatchString(s.Status)
 		for _, p := range s.Ports {
-			if port := state.FixedPort(p.IP, p.PublicPort, p.Type); port != "" {
+			if port := state.FormatFixedPort(p.IP, p.PublicPort, p.Type); port != "" {
 				c.Ports = lists.Set(append(c.Ports, port))
 			}
 		}

@@ -95,7 +95,7 @@ func mayReplaceTasks(current, next *swarm.ServiceSpec, tasks []swarm.Task) bool 
 		if isWanted := t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady; !isWanted {
 			return false
 		}
-		return addsConstraint || changesPorts || !swarmobjects.SameButPlacement(t.Spec, next.TaskTemplate)
+		return addsConstraint || changesPorts || !swarmobjects.EqualExceptPlacement(t.Spec, next.TaskTemplate)
 	})
 }
 
@@ -135,7 +135,7 @@ func (c *Client) restoreUpdateConfig(ctx context.Context, name string) error {
 		if err != nil || isAboutToBegin || !toApplication(s, tasks).HasSettled() {
 			return err
 		}
-		restored := swarmobjects.WithOwnUpdateConfig(s.Spec)
+		restored := swarmobjects.WithOriginalUpdateConfig(s.Spec)
 		return write(ctx, c, what, "/services/"+s.ID+"/update", s.Version, url.Values{}, found.spec, restored)
 	})
 }

@@ -20,6 +20,6 @@ func TestInheritedMountsAreKnownWithoutTheirOwner(t *testing.T) {
 		}
 	}
 	expect(d, "pages:/pages:rw", "/srv/wiki:/conf:ro,rshared", "/var/run/docker.sock:/sock:rw")
-	inDrill, _ := d.Isolated()
+	inDrill, _ := d.IsolateForDrill()
 	expect(inDrill, "pages:/pages:rw", "/srv/wiki:/conf:ro")
 }

@@ -18,8 +18,8 @@ import (
 func Workloads(objects *swarmobjects.Objects, containers map[string]Definition) (all []applications.Workload) {
 	for _, s := range objects.Services {
 		w := applications.Workload{
-			Application: cmp.Or(s.Spec.Labels[state.StackLabel], s.Spec.Name),
-			Names:       map[string][]string{},
+			Application:    cmp.Or(s.Spec.Labels[state.StackLabel], s.Spec.Name),
+			NamesByNetwork: map[string][]string{},
 		}
 		if c := s.Spec.TaskTemplate.ContainerSpec; c != nil {
 			w.Env, w.Args = c.Env, slices.Concat(c.Command, c.Args)
@@ -29,7 +29,7 @@ func Workloads(objects *swarmobjects.Objects, containers map[string]Definition) 
 		for _, at := range networks {
 			if objects.Predefined[at.Target] == "" {
 				networkName := cmp.Or(objects.NetworkName(at.Target), at.Target)
-				w.Names[networkName] = append([]string{s.Spec.Name}, at.Aliases...)
+				w.NamesByNetwork[networkName] = append([]string{s.Spec.Name}, at.Aliases...)
 			}
 		}
 		all = append(all, w)
@@ -41,10 +41,10 @@ func Workloads(objects *swarmobjects.Objects, containers map[string]Definition) 
 		}
 		name, node := state.SplitContainerID(id)
 		w := applications.Workload{
-			Application: cmp.Or(c.Config.Labels[state.ProjectLabel], name),
-			Names:       map[string][]string{},
-			Env:         c.Config.Env,
-			Args:        slices.Concat(c.Config.Entrypoint, c.Config.Cmd),
+			Application:    cmp.Or(c.Config.Labels[state.ComposeProjectLabel], name),
+			NamesByNetwork: map[string][]string{},
+			Env:            c.Config.Env,
+			Args:           slices.Concat(c.Config.Entrypoint, c.Config.Cmd),
 		}
 		for key, at := range c.NetworkSettings.Networks {
 			if at == nil || !container.NetworkMode(key).IsUserDefined() { // Docker's built-in networks resolve no names.
@@ -53,7 +53,7 @@ func Workloads(objects *swarmobjects.Objects, containers map[string]Definition) 
 			if slices.ContainsFunc(d.Networks, func(n network.Summary) bool { return n.Name == key }) {
 				key += "@" + node
 			}
-			w.Names[key] = slices.Concat([]string{name}, at.Aliases, at.DNSNames)
+			w.NamesByNetwork[key] = slices.Concat([]string{name}, at.Aliases, at.DNSNames)
 		}
 		all = append(all, w)
 	}

@@ -46,11 +46,11 @@ type Branch struct{ Name, Commit string }
 type PullRequest struct {
 	Number int64
 	Author string
-	// Head is the newest commit of the source branch.
-	Head string
-	// Target is the name of the target branch.
-	Target string
-	IsOpen bool
+	// HeadCommit is the newest commit of the source branch.
+	HeadCommit string
+	// TargetBranch is the name of the target branch.
+	TargetBranch string
+	IsOpen       bool
 	// HasAutoMerge reports whether the forge will merge the pull request as soon as its checks pass. Gitea's API does
 	// not reveal this.
 	HasAutoMerge bool
@@ -82,8 +82,8 @@ type Approval struct {
 type Comment struct {
 	ID   int64
 	Body string
-	// IsOwn reports whether the author is known to be the account that CI jobs use.
-	IsOwn bool
+	// IsByCIAccount reports whether the author is known to be the account that CI jobs use.
+	IsByCIAccount bool
 	// EditedAt is the time of the comment's last update. It is zero if the forge can't distinguish an edit from a
 	// reaction.
 	EditedAt time.Time

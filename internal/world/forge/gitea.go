@@ -63,7 +63,7 @@ func (c *giteaClient) DefaultBranch(ctx context.Context) (Branch, error) {
 func pullRequestFromGitea(p *gitea.PullRequest) PullRequest {
 	return PullRequest{
 		Number: p.Index, Author: valueOrZero(p.Poster).UserName,
-		Head: valueOrZero(p.Head).Sha, Target: valueOrZero(p.Base).Ref,
+		HeadCommit: valueOrZero(p.Head).Sha, TargetBranch: valueOrZero(p.Base).Ref,
 		IsOpen: p.State == gitea.StateOpen, MergeCommit: valueOrZero(p.MergedCommitID), MergedAt: valueOrZero(p.Merged),
 	}
 }
@@ -131,7 +131,7 @@ func (c *giteaClient) Comments(ctx context.Context, number int64) ([]Comment, er
 		})
 	return lists.Map(comments, func(comment *gitea.Comment) Comment {
 		isOwn := valueOrZero(comment.Poster).ID == giteaActionsUserID
-		return Comment{ID: comment.ID, Body: comment.Body, EditedAt: comment.Updated, IsOwn: isOwn}
+		return Comment{ID: comment.ID, Body: comment.Body, EditedAt: comment.Updated, IsByCIAccount: isOwn}
 	}), err
 }
 

@@ -53,7 +53,7 @@ func (c *gitHubClient) DefaultBranch(ctx context.Context) (Branch, error) {
 func pullRequestFromGitHub(p *github.PullRequest) PullRequest {
 	return PullRequest{
 		Number: int64(p.GetNumber()), Author: p.GetUser().GetLogin(),
-		Head: p.GetHead().GetSHA(), Target: p.GetBase().GetRef(),
+		HeadCommit: p.GetHead().GetSHA(), TargetBranch: p.GetBase().GetRef(),
 		IsOpen: p.GetState() == "open", MergeCommit: p.GetMergeCommitSHA(), MergedAt: p.GetMergedAt().Time,
 		HasAutoMerge: p.GetAutoMerge() != nil,
 	}
@@ -123,7 +123,7 @@ func (c *gitHubClient) Comments(ctx context.Context, number int64) ([]Comment, e
 	return lists.Map(comments, func(comment *github.IssueComment) Comment {
 		return Comment{
 			ID: comment.GetID(), Body: comment.GetBody(), EditedAt: comment.GetUpdatedAt().Time,
-			IsOwn: comment.GetUser().GetLogin() == "github-actions[bot]",
+			IsByCIAccount: comment.GetUser().GetLogin() == "github-actions[bot]",
 		}
 	}), err
 }

@@ -43,7 +43,7 @@ func (c *gitLabClient) DefaultBranch(ctx context.Context) (Branch, error) {
 
 func pullRequestFromGitLab(m *gitlab.BasicMergeRequest) PullRequest {
 	return PullRequest{
-		Number: m.IID, Author: valueOrZero(m.Author).Username, Head: m.SHA, Target: m.TargetBranch,
+		Number: m.IID, Author: valueOrZero(m.Author).Username, HeadCommit: m.SHA, TargetBranch: m.TargetBranch,
 		IsOpen: m.State == "opened", MergedAt: valueOrZero(m.MergedAt), HasAutoMerge: m.MergeWhenPipelineSucceeds,
 		MergeCommit: cmp.Or(m.MergeCommitSHA, m.SquashCommitSHA, m.SHA), // A fast-forward has no merge commit.
 	}
@@ -181,7 +181,7 @@ func (c *gitLabClient) Comments(ctx context.Context, number int64) (comments []C
 	notes, err := c.listMergeRequestNotes(ctx, number)
 	for _, note := range notes {
 		if !note.System {
-			comments = append(comments, Comment{ID: note.ID, Body: note.Body, IsOwn: note.Author.ID == c.tokenUserID})
+			comments = append(comments, Comment{ID: note.ID, Body: note.Body, IsByCIAccount: note.Author.ID == c.tokenUserID})
 		}
 	}
 	return comments, err

@@ -48,16 +48,16 @@ type Job struct {
 	Commit string
 	// PushedCommits lists the commits that a push has added to the branch. It is set only on GitHub.
 	PushedCommits []string
-	// Number is the number of the pull request that is planned or queued, or 0 for other events.
-	Number int64
+	// PullRequestNumber is the number of the pull request that is planned or queued, or 0 for other events.
+	PullRequestNumber int64
 	// IsFork reports whether the pull request comes from another repository.
 	IsFork bool
 	// IsDependabot reports whether Dependabot started the job of a pull request. Such a job gets no secrets.
 	IsDependabot bool
 }
 
-// Detect returns the running CI job, as the runner's standard environment variables describe it.
-func Detect(getenv func(string) string) (Job, error) {
+// DetectJob returns the running CI job, as the runner's standard environment variables describe it.
+func DetectJob(getenv func(string) string) (Job, error) {
 	env := &environment{getenv: getenv}
 	var job Job
 	switch {
@@ -116,7 +116,7 @@ func (e *environment) gitLabJob() Job {
 	}
 	number, err := strconv.ParseInt(e.requiredVariable("CI_MERGE_REQUEST_IID"), 10, 64)
 	e.recordError(err)
-	job.Number = number
+	job.PullRequestNumber = number
 	// In a merged results pipeline, CI_COMMIT_SHA is a temporary merge, and this variable has the head.
 	job.Commit = cmp.Or(e.getenv("CI_MERGE_REQUEST_SOURCE_BRANCH_SHA"), job.Commit)
 	sourceProject := e.requiredVariable("CI_MERGE_REQUEST_SOURCE_PROJECT_ID")
@@ -140,11 +140,11 @@ func (e *environment) actionsJob(kind Kind, urlVariable string) Job {
 		if pull.Number == 0 {
 			e.recordError(errors.New("the file of GITHUB_EVENT_PATH describes no pull request"))
 		}
-		job.Number, job.Commit = pull.Number, pull.Head.SHA
+		job.PullRequestNumber, job.Commit = pull.Number, pull.Head.SHA
 		job.IsDependabot = e.getenv("GITHUB_ACTOR") == "dependabot[bot]"
 		job.IsFork = !strings.EqualFold(pull.Head.Repo.FullName, job.Repository)
 	case MergeQueueEvent:
-		job.Number = e.queuedPullRequest(job.Branch)
+		job.PullRequestNumber = e.queuedPullRequest(job.Branch)
 	case PushEvent:
 		if kind == GitHub { // Only its merge queue merges several pull requests with one push.
 			for _, commit := range e.actionsPayload().Commits {

@@ -66,7 +66,7 @@ func TestRetries(t *testing.T) {
 
 func TestThereIsNoDefaultAddress(t *testing.T) {
 	for kind, variable := range map[Kind]string{GitHub: "GITHUB_ACTIONS", GitLab: "GITLAB_CI", Gitea: "FORGEJO_ACTIONS"} {
-		job, err := Detect(func(name string) string { return map[string]string{variable: "true"}[name] })
+		job, err := DetectJob(func(name string) string { return map[string]string{variable: "true"}[name] })
 		if job.Forge != kind || err == nil || !strings.Contains(err.Error(), "_URL") {
 			t.Errorf("%s gives %s and %v", variable, job.Forge, err)
 		}

@@ -17,8 +17,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/systemd"
 )
 
-// AccessOf identifies a schedule whose SSH access is to be changed, and holds the values that the host checks first.
-type AccessOf struct {
+// ScheduleGuard identifies a schedule whose SSH access is to be changed, and holds the values that the host checks first.
+type ScheduleGuard struct {
 	// Cluster and Backup are the labels of the schedule's cluster and backup blocks.
 	Cluster, Backup string
 	// MachineID is the machine ID that the host must have.
@@ -70,9 +70,9 @@ Host %[6]s
 
 func sshAliasForNode(node string) string { return "requeen." + node }
 
-// OwnSSHConfig returns the path of the ssh_config file of the schedule that is installed in dir on this machine. It
+// ScheduleSSHConfigPath returns the path of the ssh_config file of the schedule that is installed in dir on this machine. It
 // returns "" if the schedule has no such file.
-func OwnSSHConfig(dir string) string {
+func ScheduleSSHConfigPath(dir string) string {
 	config := filepath.Join(dir, "ssh", "config")
 	if _, err := os.Stat(config); err != nil {
 		return ""
@@ -80,22 +80,22 @@ func OwnSSHConfig(dir string) string {
 	return config
 }
 
-// OwnRoute returns the Host alias that a schedule's ssh_config file, at the path config, defines for a node. It returns
+// ScheduleSSHAlias returns the Host alias that a schedule's ssh_config file, at the path config, defines for a node. It returns
 // "" if the file defines none.
-func OwnRoute(config, node string) string {
+func ScheduleSSHAlias(config, node string) string {
 	if _, err := os.Stat(filepath.Join(filepath.Dir(config), "nodes", node+".conf")); err != nil {
 		return ""
 	}
 	return sshAliasForNode(node)
 }
 
-func (h *Host) scheduleSSHDir(a AccessOf) string {
+func (h *Host) scheduleSSHDir(a ScheduleGuard) string {
 	return h.pool.stateDir() + "/schedules/" + systemd.ScheduleName(a.Cluster, a.Backup) + "/ssh"
 }
 
 // runSSHAccessScript runs a script that changes a schedule's SSH access, and returns its output. The script gets the
 // schedule's name and guard values before args.
-func (h *Host) runSSHAccessScript(ctx context.Context, script string, a AccessOf, args ...string) (string, error) {
+func (h *Host) runSSHAccessScript(ctx context.Context, script string, a ScheduleGuard, args ...string) (string, error) {
 	if !scheduleLabel.MatchString(a.Cluster) || !scheduleLabel.MatchString(a.Backup) {
 		return "", fmt.Errorf("host: %q and %q are not the labels of a schedule", a.Cluster, a.Backup)
 	}
@@ -110,8 +110,8 @@ func (h *Host) runSSHAccessScript(ctx context.Context, script string, a AccessOf
 	return out, h.refused(err)
 }
 
-// MakeKey creates a schedule's SSH key on the host unless it exists, and returns the public key.
-func (h *Host) MakeKey(ctx context.Context, a AccessOf) (string, error) {
+// EnsureScheduleKey creates a schedule's SSH key on the host unless it exists, and returns the public key.
+func (h *Host) EnsureScheduleKey(ctx context.Context, a ScheduleGuard) (string, error) {
 	config := fmt.Sprintf(scheduleSSHConfigFormat, h.scheduleSSHDir(a))
 	out, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "make", config)
 	public := publicKeyPattern.FindString(out)
@@ -121,15 +121,15 @@ func (h *Host) MakeKey(ctx context.Context, a AccessOf) (string, error) {
 	return public, err
 }
 
-// RemoveKey removes a schedule's SSH key from the host, along with the schedule's ssh_config entries.
-func (h *Host) RemoveKey(ctx context.Context, a AccessOf) error {
+// RemoveScheduleKey removes a schedule's SSH key from the host, along with the schedule's ssh_config entries.
+func (h *Host) RemoveScheduleKey(ctx context.Context, a ScheduleGuard) error {
 	_, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "remove")
 	return err
 }
 
-// PutRoute adds an ssh_config entry with which a schedule's runs on this host reach a node. The node must present one
-// of hostKeys. PutRoute tries the login, and does not keep an entry that fails.
-func (h *Host) PutRoute(ctx context.Context, a AccessOf, r state.Route, hostKeys []string) error {
+// AddSSHRoute adds an ssh_config entry with which a schedule's runs on this host reach a node. The node must present one
+// of hostKeys. AddSSHRoute tries the login, and does not keep an entry that fails.
+func (h *Host) AddSSHRoute(ctx context.Context, a ScheduleGuard, r state.Route, hostKeys []string) error {
 	_, err := netip.ParseAddr(r.Address)
 	hasValidNames := scheduleLabel.MatchString(r.Node) && userNamePattern.MatchString(r.User)
 	if err != nil || !hasValidNames {
@@ -145,8 +145,8 @@ func (h *Host) PutRoute(ctx context.Context, a AccessOf, r state.Route, hostKeys
 	return err
 }
 
-// RemoveRoute removes the ssh_config entry with which a schedule's runs on this host reach a node.
-func (h *Host) RemoveRoute(ctx context.Context, a AccessOf, node string) error {
+// RemoveSSHRoute removes the ssh_config entry with which a schedule's runs on this host reach a node.
+func (h *Host) RemoveSSHRoute(ctx context.Context, a ScheduleGuard, node string) error {
 	if !scheduleLabel.MatchString(node) {
 		return fmt.Errorf("host: %q is not the name of a node", node)
 	}
@@ -154,13 +154,13 @@ func (h *Host) RemoveRoute(ctx context.Context, a AccessOf, node string) error {
 	return err
 }
 
-// Grant adds a schedule's public key to the authorized_keys of user on this host, restricted to the address from. It
+// AuthorizeScheduleKey adds a schedule's public key to the authorized_keys of user on this host, restricted to the address from. It
 // returns the public host keys of the host's sshd.
-func (h *Host) Grant(ctx context.Context, a AccessOf, user, from, public string) ([]string, error) {
+func (h *Host) AuthorizeScheduleKey(ctx context.Context, a ScheduleGuard, user, from, public string) ([]string, error) {
 	if _, err := netip.ParseAddr(from); err != nil || !userNamePattern.MatchString(user) {
 		return nil, fmt.Errorf("host: no key can be authorized for the user %q from %q", user, from)
 	}
-	authorizedLine := state.AuthorizedLine(a.Cluster, a.Backup, from, public)
+	authorizedLine := state.AuthorizedKeysLine(a.Cluster, a.Backup, from, public)
 	out, err := h.runSSHAccessScript(ctx, scripts.UpdateAuthorizedKeys, a, user, authorizedLine)
 	var hostKeys []string
 	for line := range strings.Lines(out) {
@@ -171,8 +171,8 @@ func (h *Host) Grant(ctx context.Context, a AccessOf, user, from, public string)
 	return hostKeys, err
 }
 
-// Revoke removes a schedule's key from authorized_keys on this host.
-func (h *Host) Revoke(ctx context.Context, a AccessOf) error {
+// RevokeScheduleKey removes a schedule's key from authorized_keys on this host.
+func (h *Host) RevokeScheduleKey(ctx context.Context, a ScheduleGuard) error {
 	_, err := h.runSSHAccessScript(ctx, scripts.UpdateAuthorizedKeys, a, "", "")
 	return err
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ServerLogin describes how to log in to an SFTP server with SSH.
-type ServerLogin struct {
+// SFTPLogin describes how to log in to an SFTP server with SSH.
+type SFTPLogin struct {
 	// Alias is the host name as it is written in the repository's URL.
 	Alias      string
 	Host, User string
@@ -25,13 +25,13 @@ type ServerLogin struct {
 
 var serverNamePattern = regexp.MustCompile(`^[\w:][\w.:-]*$`)
 
-// ServerRoute returns the name under which a schedule stores its ssh_config entry for an SFTP server. The name can't
+// SFTPRouteName returns the name under which a schedule stores its ssh_config entry for an SFTP server. The name can't
 // collide with a node's name.
-func ServerRoute(alias string) string { return "sftp:" + alias }
+func SFTPRouteName(alias string) string { return "sftp:" + alias }
 
-// PutServerRoute adds an ssh_config entry with which a schedule's runs on this host reach an SFTP server. It tries the
+// AddSFTPRoute adds an ssh_config entry with which a schedule's runs on this host reach an SFTP server. It tries the
 // login, and does not keep an entry that fails. The runs then use root's own SSH configuration.
-func (h *Host) PutServerRoute(ctx context.Context, a AccessOf, l ServerLogin) error {
+func (h *Host) AddSFTPRoute(ctx context.Context, a ScheduleGuard, l SFTPLogin) error {
 	isKey := l.HostKey != "" && publicKeyPattern.FindString(l.HostKey) == l.HostKey
 	hasValidNames := serverNamePattern.MatchString(l.Alias) &&
 		serverNamePattern.MatchString(l.Host) &&
@@ -43,7 +43,7 @@ func (h *Host) PutServerRoute(ctx context.Context, a AccessOf, l ServerLogin) er
 	if l.IsCA {
 		known = "@cert-authority " + known
 	}
-	name := ServerRoute(l.Alias)
+	name := SFTPRouteName(l.Alias)
 	config := fmt.Sprintf(sshHostBlockFormat, h.scheduleSSHDir(a), name, l.Host, l.User, l.Port, l.Alias)
 	_, err := h.runSSHAccessScript(ctx, scripts.ManageScheduleKey, a, "route", name, l.Alias, config, known, "sftp")
 	return err
@@ -53,16 +53,16 @@ func (h *Host) PutServerRoute(ctx context.Context, a AccessOf, l ServerLogin) er
 type SFTPLoginResult struct {
 	// Failure is ssh's last error message, or "" if the login works.
 	Failure string
-	// Answered reports whether the server was reached, even if the login or the host key check then failed.
-	Answered bool
+	// IsReachable reports whether the server was reached, even if the login or the host key check then failed.
+	IsReachable bool
 }
 
 const sftpLoginScript = `timeout 30 ssh -n -s -o BatchMode=yes -o StrictHostKeyChecking=yes -o UpdateHostKeys=no -o ControlPath=none \
 	-o ConnectTimeout=10 -o LogLevel=ERROR "$@" sftp 2>&1 >/dev/null && echo works || true`
 
-// TrySFTP tries to log in from the host to an SFTP server, with root's own keys and SSH configuration. It changes
+// TrySFTPLogin tries to log in from the host to an SFTP server, with root's own keys and SSH configuration. It changes
 // nothing.
-func (h *Host) TrySFTP(ctx context.Context, server ssh.Target) (SFTPLoginResult, error) {
+func (h *Host) TrySFTPLogin(ctx context.Context, server ssh.Target) (SFTPLoginResult, error) {
 	var args []string
 	if server.User != "" {
 		args = append(args, "-l", server.User)
@@ -77,10 +77,10 @@ func (h *Host) TrySFTP(ctx context.Context, server ssh.Target) (SFTPLoginResult,
 	case err != nil:
 		return SFTPLoginResult{}, err
 	case last == "works":
-		return SFTPLoginResult{Answered: true}, nil
+		return SFTPLoginResult{IsReachable: true}, nil
 	case last == "":
 		return SFTPLoginResult{Failure: "no answer"}, nil
 	}
 	isRefused := strings.Contains(out, "Host key verification failed") || strings.Contains(out, "Permission denied (")
-	return SFTPLoginResult{Failure: last, Answered: isRefused}, nil
+	return SFTPLoginResult{Failure: last, IsReachable: isRefused}, nil
 }

@@ -19,7 +19,7 @@ type loginHost struct {
 	dir, user, keys string
 }
 
-var theAccess = AccessOf{Cluster: "prod", Backup: "state", MachineID: "machine1", Token: 7}
+var theAccess = ScheduleGuard{Cluster: "prod", Backup: "state", MachineID: "machine1", Token: 7}
 
 const ownLine = `from="10.0.0.11",restrict,port-forwarding ssh-ed25519 AAAA requeen-schedule-prod:state`
 
@@ -57,8 +57,8 @@ func (h *loginHost) put(path, text string, mode os.FileMode) {
 	h.must(os.Chmod(path, mode))
 }
 
-func (h *loginHost) grant(a AccessOf, public string) error {
-	_, err := h.Grant(h.t.Context(), a, h.user, "10.0.0.11", public)
+func (h *loginHost) grant(a ScheduleGuard, public string) error {
+	_, err := h.AuthorizeScheduleKey(h.t.Context(), a, h.user, "10.0.0.11", public)
 	return err
 }
 
@@ -96,7 +96,7 @@ func TestGrantKeepsOtherLines(t *testing.T) {
 	if g := h.observed(); g == nil || g.Line != ownLine || g.User != h.user {
 		t.Errorf("the probe reports %+v", g)
 	}
-	h.must(h.Revoke(t.Context(), theAccess))
+	h.must(h.RevokeScheduleKey(t.Context(), theAccess))
 	h.holds(shared, others, 0o640)
 	if g := h.observed(); g != nil {
 		t.Errorf("after its removal the probe reports %+v", g)
@@ -114,7 +114,7 @@ func TestGrantInAStickyDirectory(t *testing.T) {
 	}
 	h.must(h.grant(theAccess, "ssh-ed25519 AAAA"))
 	h.holds(h.keys, ownLine+"\n"+other, 0o600)
-	h.must(h.Revoke(t.Context(), theAccess))
+	h.must(h.RevokeScheduleKey(t.Context(), theAccess))
 	h.holds(h.keys, other, 0o600)
 }
 
@@ -124,13 +124,13 @@ func TestGrantFailsWhole(t *testing.T) {
 	h.must(h.grant(theAccess, "ssh-ed25519 AAAA"))
 	elsewhere, late := theAccess, theAccess
 	elsewhere.MachineID, late.Token = "machine2", 6
-	for _, a := range []AccessOf{elsewhere, late} {
+	for _, a := range []ScheduleGuard{elsewhere, late} {
 		if h.grant(a, "ssh-ed25519 NEW") == nil {
 			t.Errorf("%+v is not refused", a)
 		}
 	}
 	h.put(h.keys+".requeen-new.full", "", 0o600)
-	if h.grant(theAccess, "ssh-ed25519 NEW") == nil || h.Revoke(t.Context(), theAccess) == nil {
+	if h.grant(theAccess, "ssh-ed25519 NEW") == nil || h.RevokeScheduleKey(t.Context(), theAccess) == nil {
 		t.Error("a full disk is not reported")
 	}
 	h.holds(h.keys, ownLine+"\n", 0o600)

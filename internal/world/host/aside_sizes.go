@@ -42,6 +42,6 @@ func (h *Host) freeSpaceAdvice(ctx context.Context) string {
 	asides := parseDataAsides(lists.Map(lines, func(line string) string {
 		return strings.TrimPrefix(line, "data_aside=")
 	}))
-	MeasureAsides(ctx, asides, h.Sizes)
-	return state.WithAsideAdvice("Free some space there.", asides)
+	MeasureAsides(ctx, asides, h.MeasureSizes)
+	return state.WithCleanupAdvice("Free some space there.", asides)
 }

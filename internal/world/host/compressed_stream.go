@@ -13,14 +13,14 @@ import (
 // openCompressedStream starts a command that may compress its output on the host with gzip or zstd, and returns the
 // decompressed output. The compressing side is in guard.sh.
 func (h *Host) openCompressedStream(ctx context.Context, c ssh.Command) (io.ReadCloser, error) {
-	if h.pool.options.Zstd != nil {
+	if h.pool.options.DecompressZstd != nil {
 		c.Script = "reads_zstd=1\n" + c.Script
 	}
 	stream, err := h.openStream(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	return &decompressingReader{stream: stream, newZstdDecoder: h.pool.options.Zstd}, nil
+	return &decompressingReader{stream: stream, newZstdDecoder: h.pool.options.DecompressZstd}, nil
 }
 
 // decompressingReader decompresses a command's output, and detects from the first bytes whether the host used gzip,

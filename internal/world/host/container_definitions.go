@@ -9,20 +9,20 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// KeepStopped stores the definitions of stopped containers on the host. lines has one definition per line, in the order
+// SaveContainerDefinitions stores the definitions of stopped containers on the host. lines has one definition per line, in the order
 // of names. The definitions may contain passwords.
-func (h *Host) KeepStopped(ctx context.Context, names []string, lines string) error {
+func (h *Host) SaveContainerDefinitions(ctx context.Context, names []string, lines string) error {
 	_, err := h.runContainerDefinitionsScript(ctx, "keep", names, lines)
 	return err
 }
 
-// Stopped returns the stored definitions of the named containers, one per line. It skips a name that has none.
-func (h *Host) Stopped(ctx context.Context, names []string) (string, error) {
+// ReadContainerDefinitions returns the stored definitions of the named containers, one per line. It skips a name that has none.
+func (h *Host) ReadContainerDefinitions(ctx context.Context, names []string) (string, error) {
 	return h.runContainerDefinitionsScript(ctx, "print", names, "")
 }
 
-// ForgetStopped deletes the stored definitions of the named containers from the host.
-func (h *Host) ForgetStopped(ctx context.Context, names []string) error {
+// DeleteContainerDefinitions deletes the stored definitions of the named containers from the host.
+func (h *Host) DeleteContainerDefinitions(ctx context.Context, names []string) error {
 	_, err := h.runContainerDefinitionsScript(ctx, "forget", names, "")
 	return err
 }

@@ -17,31 +17,31 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Databases lists the database processes on a host, and the database files in one of its directories.
-type Databases struct {
+// DatabaseReport lists the database processes on a host, and the database files in one of its directories.
+type DatabaseReport struct {
 	// Servers are the database servers that run in containers.
 	Servers []state.LocalDatabase
-	// Savers are the processes in containers, such as Mosquitto, that are only asked to save their data before their
+	// SaveOnlyProcesses are the processes in containers, such as Mosquitto, that are only asked to save their data before their
 	// files are read. Only Kind and Container are set.
-	Savers []state.LocalDatabase
+	SaveOnlyProcesses []state.LocalDatabase
 	// Directory is the directory that was searched, with symbolic links resolved.
 	Directory string
-	// SQLite lists the SQLite files in Directory, such as ./app/main.db. It contains "." if the searched path is itself
+	// SQLiteFiles lists the SQLite files in Directory, such as ./app/main.db. It contains "." if the searched path is itself
 	// an SQLite file.
-	SQLite []string
-	// Markers lists the files in Directory that identify a database's data directory, whether or not its server runs.
-	Markers []string
-	// At is the time at which Directory was searched, by the host's clock.
-	At time.Time
+	SQLiteFiles []string
+	// MarkerFiles lists the files in Directory that identify a database's data directory, whether or not its server runs.
+	MarkerFiles []string
+	// SearchedAt is the time at which Directory was searched, by the host's clock.
+	SearchedAt time.Time
 }
 
-// Databases finds the database servers among the host's processes, and the database files in directory. If directory is
+// FindDatabases finds the database servers among the host's processes, and the database files in directory. If directory is
 // "", it searches no files.
-func (h *Host) Databases(ctx context.Context, directory string) (Databases, error) {
+func (h *Host) FindDatabases(ctx context.Context, directory string) (DatabaseReport, error) {
 	var out strings.Builder
 	command := ssh.Command{Script: scripts.FindDatabases, Args: databasesScriptArgs(directory), Stdout: &out, Root: true}
 	if err := h.Run(ctx, command); err != nil {
-		return Databases{}, h.refused(err)
+		return DatabaseReport{}, h.refused(err)
 	}
 	return parseDatabases(out.String())
 }
@@ -51,28 +51,28 @@ func (h *Host) Databases(ctx context.Context, directory string) (Databases, erro
 func databasesScriptArgs(directory string) []string {
 	var processes, tests []string
 	probes := ""
-	for _, p := range database.Probes() {
+	for _, p := range database.ProcessProbes() {
 		address := "-"
-		if p.NeedsAddress {
+		if p.NeedsListenAddresses {
 			address = "address"
 		}
 		processes = append(processes, p.Process)
-		fields := append([]string{p.Process, cmp.Or(p.Lock, "-"), cmp.Or(p.Log, "-"), address}, p.Entries...)
+		fields := append([]string{p.Process, cmp.Or(p.LockFile, "-"), cmp.Or(p.AppendOnlyLogPattern, "-"), address}, p.EntriesToInspect...)
 		probes += ";" + strings.Join(fields, " ")
 	}
-	markers := database.Markers()
+	markers := database.StoreMarkerPatterns()
 	for _, pattern := range markers {
 		tests = append(tests, "-o", "-name", path.Base(pattern))
 	}
 	for _, extension := range database.SQLiteExtensions {
 		tests = append(tests, "-o", "-iname", "*"+extension)
 	}
-	for _, suffix := range database.SQLiteLogs {
+	for _, suffix := range database.SQLiteLogSuffixes {
 		tests = append(tests, "-o", "-name", "*"+suffix)
 	}
 	return append([]string{
 		directory, strings.Join(processes, "\n"), probes, strings.Join(markers, " "),
-		strings.Join(database.SQLiteLogs, " "), database.SQLiteHeader,
+		strings.Join(database.SQLiteLogSuffixes, " "), database.SQLiteHeader,
 	}, tests[1:]...)
 }
 
@@ -81,7 +81,7 @@ type serverProcess struct {
 	// LocalDatabase has no Kind until the process is recognised as a server.
 	state.LocalDatabase
 	name           string
-	dataDirEntries database.Directory
+	dataDirEntries database.DirectoryEntries
 	mounts         []mountEntry
 	// openSockets are the sockets that the process has open, in the form socket:[INODE].
 	openSockets []string
@@ -91,20 +91,20 @@ type serverProcess struct {
 	listeners        []listener
 }
 
-func parseDatabases(text string) (found Databases, err error) {
+func parseDatabases(text string) (found DatabaseReport, err error) {
 	if !strings.HasSuffix(text, "end\n") {
 		return found, errors.New("the host's list of databases is incomplete")
 	}
 	var processes []*serverProcess
 	// host receives the lines before the first process, which list the host's own mounts.
-	host := &serverProcess{dataDirEntries: database.Directory{}}
+	host := &serverProcess{dataDirEntries: database.DirectoryEntries{}}
 	last := host
 	for line := range strings.Lines(text) {
 		switch word, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " "); word {
 		case "process":
 			fields := append(strings.SplitN(rest, " ", 3), "", "")
 			last = &serverProcess{
-				name: fields[0], dataDirEntries: database.Directory{},
+				name: fields[0], dataDirEntries: database.DirectoryEntries{},
 				LocalDatabase: state.LocalDatabase{User: fields[1], Directory: fields[2]},
 			}
 			processes = append(processes, last)
@@ -112,11 +112,11 @@ func parseDatabases(text string) (found Databases, err error) {
 			found.Directory = rest
 		case "time":
 			nanoseconds, _ := strconv.ParseInt(rest, 10, 64) // Without a time, every database counts as changed.
-			found.At = time.Unix(0, nanoseconds)
+			found.SearchedAt = time.Unix(0, nanoseconds)
 		case "marker":
-			found.Markers = append(found.Markers, rest)
+			found.MarkerFiles = append(found.MarkerFiles, rest)
 		case "sqlite":
-			found.SQLite = lists.AppendNew(found.SQLite, rest)
+			found.SQLiteFiles = lists.AppendNew(found.SQLiteFiles, rest)
 		default:
 			last.addFact(word, rest)
 		}
@@ -124,13 +124,13 @@ func parseDatabases(text string) (found Databases, err error) {
 	for _, p := range processes {
 		if kind, isServer := database.Recognise(p.name, p.Title, p.dataDirEntries); isServer && p.Container != "" {
 			p.Kind = kind.Name
-			p.Spread = kind.IsSpread(p.dataDirEntries, p.nestedMountFiles)
+			p.Spread = kind.HasFilesOutsideDataDirectory(p.dataDirEntries, p.nestedMountFiles)
 			p.Addresses = p.listenAddresses()
-			p.LinkedLog = kind.HasOnlyLinkedLog(p.dataDirEntries, p.nestedMountFiles)
+			p.LinkedLog = kind.HasOnlyLogOutside(p.dataDirEntries, p.nestedMountFiles)
 			found.Servers = append(found.Servers, withHostPaths(p.LocalDatabase, p.mounts, host.mounts))
-		} else if kind, isSaver := database.SaverNamed(p.name); isSaver && p.Container != "" {
+		} else if kind, isSaver := database.KindForSaverProcess(p.name); isSaver && p.Container != "" {
 			saver := state.LocalDatabase{Kind: kind.Name, Container: p.Container}
-			found.Savers = append(found.Savers, saver)
+			found.SaveOnlyProcesses = append(found.SaveOnlyProcesses, saver)
 		}
 	}
 	return found, nil
@@ -171,7 +171,7 @@ func withHostPaths(s state.LocalDatabase, serverMounts, hostMounts []mountEntry)
 	on := mountContaining(s.Directory, serverMounts)
 	inside := path.Join(on.rootInFileSystem, strings.TrimPrefix(s.Directory, on.mountPoint))
 	for _, m := range hostMounts {
-		if m.device == on.device && state.Within(inside, m.rootInFileSystem) {
+		if m.device == on.device && state.IsPathWithin(inside, m.rootInFileSystem) {
 			s.Paths = append(s.Paths, path.Join(m.mountPoint, strings.TrimPrefix(inside, m.rootInFileSystem)))
 		}
 	}
@@ -196,26 +196,26 @@ type PausedCopy struct {
 	// Exclude holds the patterns of the files that are not copied.
 	Exclude    []string
 	Containers []string
-	// Limit is the longest time for which the containers may be paused.
-	Limit time.Duration
-	// MostBytes is the largest total size for which the copy is attempted.
-	MostBytes int64
+	// MaxPause is the longest time for which the containers may be paused.
+	MaxPause time.Duration
+	// MaxBytes is the largest total size for which the copy is attempted.
+	MaxBytes int64
 }
 
-// OpenPaused copies files on the host while their containers are paused, and streams the copy as a tar archive. The
+// OpenPausedCopy copies files on the host while their containers are paused, and streams the copy as a tar archive. The
 // containers run again before the first byte arrives.
-func (h *Host) OpenPaused(ctx context.Context, machineID string, c PausedCopy) (io.ReadCloser, error) {
+func (h *Host) OpenPausedCopy(ctx context.Context, machineID string, c PausedCopy) (io.ReadCloser, error) {
 	args := []string{
 		machineID, h.pool.stateDir(), c.Directory, h.knownSocket(),
-		strconv.Itoa(int(c.Limit.Seconds())), strconv.FormatInt(c.MostBytes, 10),
+		strconv.Itoa(int(c.MaxPause.Seconds())), strconv.FormatInt(c.MaxBytes, 10),
 		strings.Join(c.Containers, " "), strings.Join(c.Paths, "\n"),
 	}
 	args = append(args, tarExcludeOptions(c.Exclude)...)
 	return h.openStream(ctx, ssh.Command{Script: scripts.ArchiveWhilePaused, Args: args, Root: true})
 }
 
-// HasRoom returns an error if the file system of dir has fewer than the given number of bytes free.
-func (h *Host) HasRoom(ctx context.Context, dir string, bytes int64) error {
+// CheckFreeSpace returns an error if the file system of dir has fewer than the given number of bytes free.
+func (h *Host) CheckFreeSpace(ctx context.Context, dir string, bytes int64) error {
 	return h.refused(h.Run(ctx, ssh.Command{
 		Script: scripts.GuardPrelude + `need_room "$1" "$2" 1`, Args: []string{dir, strconv.FormatInt(bytes, 10)}, Root: true,
 	}))

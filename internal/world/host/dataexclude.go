@@ -69,14 +69,14 @@ func IsExcluded(relative string, patterns []string) bool {
 	return false
 }
 
-// LiteralPattern escapes the glob characters in p, so that the returned pattern matches only that path.
-func LiteralPattern(p string) string {
+// EscapeGlob escapes the glob characters in p, so that the returned pattern matches only that path.
+func EscapeGlob(p string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(p)
 }
 
-// PatternsBelow rewrites the exclude patterns of a directory for one of its subdirectories, folder, so that they
+// ExcludePatternsForSubdirectory rewrites the exclude patterns of a directory for one of its subdirectories, folder, so that they
 // exclude the same files there. folder is a relative path, and must not be excluded itself.
-func PatternsBelow(patterns []string, folder string) (below []string) {
+func ExcludePatternsForSubdirectory(patterns []string, folder string) (below []string) {
 	folder = path.Join("/", folder)
 	depth := strings.Count(folder, "/")
 	for _, pattern := range patterns {

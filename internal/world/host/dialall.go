@@ -43,17 +43,17 @@ wait`
 // seconds at most, or until ctx ends. It returns an error only together with TCPUnknown, when the host is unreachable
 // or can't determine the answer.
 func (h *Host) DialTCP(ctx context.Context, addr string) (ssh.TCPAnswer, error) {
-	answers, err := h.DialAll(ctx, []string{addr})
+	answers, err := h.DialTCPAll(ctx, []string{addr})
 	if answer, tried := answers[addr]; tried {
 		return answer, err
 	}
 	return ssh.TCPUnknown, err
 }
 
-// DialAll tests TCP connections from the host to several addresses concurrently, and returns the result by address. An
+// DialTCPAll tests TCP connections from the host to several addresses concurrently, and returns the result by address. An
 // address whose result the host can't determine gets TCPUnknown, and the error gives the reason. A nil map means that
 // no address was tried.
-func (h *Host) DialAll(ctx context.Context, addrs []string) (map[string]ssh.TCPAnswer, error) {
+func (h *Host) DialTCPAll(ctx context.Context, addrs []string) (map[string]ssh.TCPAnswer, error) {
 	args := []string{strconv.Itoa(int(ssh.DialWait / time.Second))}
 	for _, addr := range addrs {
 		ip, port, err := net.SplitHostPort(addr)
@@ -96,7 +96,7 @@ func (h *Host) DialAll(ctx context.Context, addrs []string) (map[string]ssh.TCPA
 func (h *Host) dialRemainingAddresses(
 	ctx context.Context, addrs []string, known map[string]ssh.TCPAnswer,
 ) (map[string]ssh.TCPAnswer, error) {
-	answers, errs := parallel.Try(addrs, parallel.All, func(addr string) (ssh.TCPAnswer, error) {
+	answers, errs := parallel.MapWithErrors(addrs, parallel.Unlimited, func(addr string) (ssh.TCPAnswer, error) {
 		if known[addr] != "" {
 			return known[addr], nil
 		}

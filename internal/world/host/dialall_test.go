@@ -62,7 +62,7 @@ case "$*" in *' 192.0.2.1 '*) exit 124 ;; esac
 PATH=${PATH#*:} exec timeout "$@"
 `, 0o755)
 	want := map[string]ssh.TCPAnswer{open: ssh.TCPOpen, closed: ssh.TCPRefused, "192.0.2.1:2377": ssh.TCPSilent}
-	got, err := f.host(t, ssh.Target{}, Options{}).DialAll(t.Context(), slices.Collect(maps.Keys(want)))
+	got, err := f.host(t, ssh.Target{}, Options{}).DialTCPAll(t.Context(), slices.Collect(maps.Keys(want)))
 	if err != nil || !maps.Equal(got, want) {
 		t.Errorf("%v, %v, want %v", got, err, want)
 	}

@@ -21,16 +21,16 @@ type DirectoryReport struct {
 	// Identities holds the inode and birth time of each directory, by path. It has no entry for a path that the host
 	// has not reported.
 	Identities map[string]state.DirectoryIdentity
-	// MountedLate lists the mounts whose container does not have the file system that the host now has at that path, as
+	// StaleMounts lists the mounts whose container does not have the file system that the host now has at that path, as
 	// when the host mounted a disk after the container had started.
-	MountedLate []ContainerPath
-	// HasMounts reports whether all mount tables have arrived. If not, no mount was checked, and none is listed.
-	HasMounts bool
+	StaleMounts []ContainerPath
+	// HasMountTables reports whether all mount tables have arrived. If not, no mount was checked, and none is listed.
+	HasMountTables bool
 }
 
-// Directories returns the inode and birth time of the directories at paths, which are on the host's local disks. It
+// IdentifyDirectories returns the inode and birth time of the directories at paths, which are on the host's local disks. It
 // also checks whether the container of each mount has the file system that the host has at that path now.
-func (h *Host) Directories(ctx context.Context, paths []string, mounts []ContainerPath) DirectoryReport {
+func (h *Host) IdentifyDirectories(ctx context.Context, paths []string, mounts []ContainerPath) DirectoryReport {
 	command := ssh.Command{Script: scripts.IdentifyDirectories, Stdin: pathsAsInputLines(paths), Root: true}
 	for _, m := range mounts {
 		command.Args = append(command.Args, m.Container)
@@ -44,7 +44,7 @@ func parseDirectories(lines []string, mounts []ContainerPath) DirectoryReport {
 	for _, line := range lines {
 		owner, rest, _ := strings.Cut(line, " ")
 		if line == "complete" {
-			report.HasMounts = true
+			report.HasMountTables = true
 		} else if owner != "directory" {
 			tables[owner] = append(tables[owner], parseMount(rest))
 		} else if fields := strings.SplitN(rest, " ", 3); len(fields) == 3 {
@@ -52,8 +52,8 @@ func parseDirectories(lines []string, mounts []ContainerPath) DirectoryReport {
 		}
 	}
 	for _, m := range mounts {
-		if report.HasMounts && containerLacksFileSystem(tables[m.Container], mountContaining(m.Path, tables["host"])) {
-			report.MountedLate = append(report.MountedLate, m)
+		if report.HasMountTables && containerLacksFileSystem(tables[m.Container], mountContaining(m.Path, tables["host"])) {
+			report.StaleMounts = append(report.StaleMounts, m)
 		}
 	}
 	return report

@@ -13,7 +13,7 @@ func TestIdentityOutlastsWritesOnly(t *testing.T) {
 	dir := d.path("my data")
 	write(t, dir+"/first", "1", 0o600)
 	identify := func() DirectoryReport {
-		return d.host.Directories(t.Context(), []string{d.path("missing"), dir}, nil)
+		return d.host.IdentifyDirectories(t.Context(), []string{d.path("missing"), dir}, nil)
 	}
 	first := identify().Identities
 	write(t, dir+"/second", "2", 0o600)

@@ -23,11 +23,11 @@ func TestMountedLate(t *testing.T) {
 		"the container has ended":       {[]string{share}, false},
 	} {
 		lines, mounts := append([]string{"host " + root}, c.lines...), []ContainerPath{{"c", "/mnt/my share/app"}}
-		if partial := parseDirectories(lines, mounts); partial.HasMounts || len(partial.MountedLate) > 0 {
+		if partial := parseDirectories(lines, mounts); partial.HasMountTables || len(partial.StaleMounts) > 0 {
 			t.Errorf("%s: truncated output gives %+v", name, partial)
 		}
 		report := parseDirectories(append(lines, "complete"), mounts)
-		if isLate := len(report.MountedLate) > 0; isLate != c.isLate {
+		if isLate := len(report.StaleMounts) > 0; isLate != c.isLate {
 			t.Errorf("%s: mounted late = %t", name, isLate)
 		}
 	}

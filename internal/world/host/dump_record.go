@@ -12,18 +12,18 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// DumpRecord gives access to the record that a host keeps while a database is restored from a dump. The record holds
+// DumpRestoreRecord gives access to the record that a host keeps while a database is restored from a dump. The record holds
 // the restore's phase and a dump of the database's former data.
-type DumpRecord struct {
+type DumpRestoreRecord struct {
 	Host  *Host
 	Guard Guard
 	// ID identifies the restore and its source. Name is the label of the database block.
 	ID, Name string
 }
 
-// DumpRecord returns a handle for the host's record of one database restore from a dump. It does not contact the host.
-func (h *Host) DumpRecord(g Guard, id, name string) DumpRecord {
-	return DumpRecord{Host: h, Guard: g, ID: id, Name: name}
+// DumpRestoreRecord returns a handle for the host's record of one database restore from a dump. It does not contact the host.
+func (h *Host) DumpRestoreRecord(g Guard, id, name string) DumpRestoreRecord {
+	return DumpRestoreRecord{Host: h, Guard: g, ID: id, Name: name}
 }
 
 // DumpRestoreProgress describes how far the restore of a database from a dump has come.
@@ -31,18 +31,18 @@ type DumpRestoreProgress struct {
 	// Phase is "" while the database is untouched, state.RestoreSwapping once it may have been changed, and
 	// state.RestoreDone at the end.
 	Phase state.RestorePhase
-	// Asides holds the path of the dump of the database's former data, if one was saved.
-	Asides []string
+	// FormerDataDumps holds the path of the dump of the database's former data, if one was saved.
+	FormerDataDumps []string
 }
 
 // Progress returns how far the restore has come, according to the host's record. It changes nothing.
-func (r DumpRecord) Progress(ctx context.Context) (DumpRestoreProgress, error) {
+func (r DumpRestoreRecord) Progress(ctx context.Context) (DumpRestoreProgress, error) {
 	return r.runScript(ctx, nil, "phase")
 }
 
-// Save writes a dump of the database's current data to the host. bytes is the dump's estimated size. The dump is kept
+// SaveCurrentData writes a dump of the database's current data to the host. bytes is the dump's estimated size. The dump is kept
 // only once the replacement of the data is recorded.
-func (r DumpRecord) Save(ctx context.Context, dump io.Reader, bytes int64) error {
+func (r DumpRestoreRecord) SaveCurrentData(ctx context.Context, dump io.Reader, bytes int64) error {
 	_, err := r.runScript(ctx, nil, "begin")
 	if err == nil {
 		_, err = r.runScript(ctx, dump, "save", strconv.FormatInt(bytes, 10))
@@ -50,9 +50,9 @@ func (r DumpRecord) Save(ctx context.Context, dump io.Reader, bytes int64) error
 	return err
 }
 
-// Replace records that the database is about to be changed. isSaved means that a complete dump of its current data has
+// MarkReplacing records that the database is about to be changed. isSaved means that a complete dump of its current data has
 // been saved.
-func (r DumpRecord) Replace(ctx context.Context, isSaved bool) error {
+func (r DumpRestoreRecord) MarkReplacing(ctx context.Context, isSaved bool) error {
 	saved := "0"
 	if isSaved {
 		saved = "1"
@@ -61,18 +61,18 @@ func (r DumpRecord) Replace(ctx context.Context, isSaved bool) error {
 	return err
 }
 
-// Finish records that the database has loaded the whole dump.
-func (r DumpRecord) Finish(ctx context.Context) (DumpRestoreProgress, error) {
+// MarkFinished records that the database has loaded the whole dump.
+func (r DumpRestoreRecord) MarkFinished(ctx context.Context) (DumpRestoreProgress, error) {
 	return r.runScript(ctx, nil, "finish")
 }
 
-// Forget removes the restore's record and files if the restore has not changed the database yet. Otherwise it removes
+// DiscardIfUntouched removes the restore's record and files if the restore has not changed the database yet. Otherwise it removes
 // nothing.
-func (r DumpRecord) Forget(ctx context.Context) (DumpRestoreProgress, error) {
+func (r DumpRestoreRecord) DiscardIfUntouched(ctx context.Context) (DumpRestoreProgress, error) {
 	return r.runScript(ctx, nil, "forget")
 }
 
-func (r DumpRecord) runScript(ctx context.Context, stdin io.Reader, act ...string) (DumpRestoreProgress, error) {
+func (r DumpRestoreRecord) runScript(ctx context.Context, stdin io.Reader, act ...string) (DumpRestoreProgress, error) {
 	err := errors.Join(
 		checkName("restore ID", r.ID), checkName("database", r.Name), checkName("cluster", r.Guard.Cluster))
 	if err != nil {
@@ -89,5 +89,5 @@ func (r DumpRecord) runScript(ctx context.Context, stdin io.Reader, act ...strin
 		return DumpRestoreProgress{}, r.Host.refused(err)
 	}
 	phase, asides := parseRestored(out.String())
-	return DumpRestoreProgress{Phase: state.RestorePhase(phase), Asides: asides}, nil
+	return DumpRestoreProgress{Phase: state.RestorePhase(phase), FormerDataDumps: asides}, nil
 }

@@ -27,8 +27,8 @@ var (
 	ignoredErlangNodePattern = regexp.MustCompile(`@(localhost|nohost|\d+(\.\d+){3})$|-(plugins-expand|upgrade-backup)$`)
 )
 
-// ErlangNode describes a folder in which an Erlang program, such as RabbitMQ, stores its data under its hostname.
-type ErlangNode struct {
+// ErlangNodeDir describes a folder in which an Erlang program, such as RabbitMQ, stores its data under its hostname.
+type ErlangNodeDir struct {
 	// Directory is the searched directory in which the folder was found.
 	Directory string
 	// Name is the Erlang node's name, such as rabbit@mq1.
@@ -37,9 +37,9 @@ type ErlangNode struct {
 	ChangedAt float64
 }
 
-// ErlangNodes returns the data folders of Erlang nodes in the given directories, which containers mount. It skips a
+// FindErlangNodeDirs returns the data folders of Erlang nodes in the given directories, which containers mount. It skips a
 // directory that does not exist.
-func (h *Host) ErlangNodes(ctx context.Context, directories []string) ([]ErlangNode, error) {
+func (h *Host) FindErlangNodeDirs(ctx context.Context, directories []string) ([]ErlangNodeDir, error) {
 	if len(directories) == 0 {
 		return nil, nil
 	}
@@ -47,7 +47,7 @@ func (h *Host) ErlangNodes(ctx context.Context, directories []string) ([]ErlangN
 	return parseErlangNodes(out), err
 }
 
-func parseErlangNodes(out string) (list []ErlangNode) {
+func parseErlangNodes(out string) (list []ErlangNodeDir) {
 	for fields := strings.Split(out, "\x00"); len(fields) > 3; fields = fields[3:] {
 		name := strings.TrimPrefix(path.Base(fields[1]), "Mnesia.")
 		changedAt, err := strconv.ParseFloat(fields[2], 64)
@@ -55,7 +55,7 @@ func parseErlangNodes(out string) (list []ErlangNode) {
 			continue
 		}
 		if erlangNodeNamePattern.MatchString(name) && !ignoredErlangNodePattern.MatchString(name) {
-			list = append(list, ErlangNode{fields[0], name, changedAt})
+			list = append(list, ErlangNodeDir{fields[0], name, changedAt})
 		}
 	}
 	return list

@@ -24,7 +24,7 @@ func TestErlangNodesAreKnownByTheirFolders(t *testing.T) {
 	}
 	out, err := exec.CommandContext(t.Context(), "sh", "-c", erlangNodesScript, "sh", dir, dir+"/missing").Output()
 	found := parseErlangNodes(string(out))
-	isNamed := func(n ErlangNode, name string) bool { return n.Name == name && n.Directory == dir }
+	isNamed := func(n ErlangNodeDir, name string) bool { return n.Name == name && n.Directory == dir }
 	if err != nil || !slices.EqualFunc(found, []string{"rabbit@mq1", "app@mq2", "rabbit@mq3"}, isNamed) || found[0].ChangedAt != float64(later.Unix()) {
 		t.Errorf("found %+v, %v", found, err)
 	}

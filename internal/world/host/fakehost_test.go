@@ -191,7 +191,7 @@ func (f *fakeHost) relabelled(place string) {
 }
 
 // itself is the test binary, the helper of all fake hosts. It is compressed once, which takes a second.
-var itself = helperFile{path: NewHelpers("").runningBinary.path}
+var itself = helperFile{path: NewHelperFinder("").runningBinary.path}
 
 func newFakeHost(t *testing.T) *fakeHost {
 	t.Helper()

@@ -31,7 +31,7 @@ func (f *fakeSSH) host(t *testing.T, target ssh.Target, o Options) *Host {
 			t.Error(err)
 		}
 	})
-	if o.Helper == "" {
+	if o.HelperPaths == "" {
 		p.helpers.runningBinary = &itself
 	}
 	h, _ := p.Host("m1")

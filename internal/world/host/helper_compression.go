@@ -21,8 +21,8 @@ func (h *Host) chooseUploadCompression(hasZstd bool) uploadCompression {
 	switch {
 	case h.Target().Local:
 		return uploadCompression{decompressCommand: "cat"}
-	case hasZstd && h.pool.options.PackZstd != nil:
-		return uploadCompression{"zstd -dcq", h.pool.options.PackZstd}
+	case hasZstd && h.pool.options.CompressZstd != nil:
+		return uploadCompression{"zstd -dcq", h.pool.options.CompressZstd}
 	}
 	return uploadCompression{"gzip -dc", compressGzip}
 }

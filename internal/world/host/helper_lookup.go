@@ -18,9 +18,9 @@ import (
 // LinkedVersion is the version string that was set at link time, or "" if none was set.
 var LinkedVersion string
 
-// Helpers finds the requeen binary to upload to a host, for each operating system and architecture. It is safe for
+// HelperFinder finds the requeen binary to upload to a host, for each operating system and architecture. It is safe for
 // concurrent use.
-type Helpers struct {
+type HelperFinder struct {
 	// configuredPaths is the value of RQ_HELPER: a list of files and directories in the format of PATH.
 	configuredPaths string
 	// runningBinary is the running binary, with symbolic links resolved.
@@ -45,18 +45,18 @@ var runningExecutable = sync.OnceValue(func() *helperFile {
 	return &helperFile{path: path}
 })
 
-// PrepareHelper computes the running binary's digest in the background, so that EnsureHelper need not wait for it.
-func PrepareHelper() {
+// PrecomputeHelperDigest computes the running binary's digest in the background, so that EnsureHelper need not wait for it.
+func PrecomputeHelperDigest() {
 	go func() { _ = runningExecutable().load() }() // EnsureHelper reports the error.
 }
 
-// NewHelpers returns a finder of requeen binaries that match the running one. Its argument is the value of RQ_HELPER.
-func NewHelpers(helperPaths string) *Helpers {
+// NewHelperFinder returns a finder of requeen binaries that match the running one. Its argument is the value of RQ_HELPER.
+func NewHelperFinder(helperPaths string) *HelperFinder {
 	build, ok := debug.ReadBuildInfo()
 	if !ok {
 		build = new(debug.BuildInfo)
 	}
-	return &Helpers{
+	return &HelperFinder{
 		configuredPaths: helperPaths, runningBinary: runningExecutable(),
 		runningPlatform: runtime.GOOS + "/" + runtime.GOARCH,
 		buildInfo:       build, linkedVersion: LinkedVersion,
@@ -67,14 +67,14 @@ func NewHelpers(helperPaths string) *Helpers {
 // linux/arm64.
 func helperFileName(system string) string { return "requeen-" + strings.ReplaceAll(system, "/", "-") }
 
-// Lack returns an error that explains why no requeen binary is available for a platform such as linux/arm64. It returns
+// CheckAvailable returns an error that explains why no requeen binary is available for a platform such as linux/arm64. It returns
 // nil if one is available.
-func (hs *Helpers) Lack(system string) *HelperError {
+func (hs *HelperFinder) CheckAvailable(system string) *HelperError {
 	_, notFound := hs.findBinary(system)
 	return notFound
 }
 
-func (hs *Helpers) findBinary(system string) (*helperFile, *HelperError) {
+func (hs *HelperFinder) findBinary(system string) (*helperFile, *HelperError) {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()
 	if f := hs.binariesByPlatform[system]; f != nil {
@@ -91,7 +91,7 @@ func (hs *Helpers) findBinary(system string) (*helperFile, *HelperError) {
 // searchForBinary returns the first binary for the platform among: the paths in RQ_HELPER, the running binary, and the
 // files next to the running binary or in ../lib/requeen. A file that RQ_HELPER names directly is the operator's choice,
 // so it may be of any version.
-func (hs *Helpers) searchForBinary(system string) (*helperFile, *HelperError) {
+func (hs *HelperFinder) searchForBinary(system string) (*helperFile, *HelperError) {
 	home := filepath.Dir(hs.runningBinary.path)
 	notFound := &HelperError{Want: system, Helper: filepath.Join(home, helperFileName(system))}
 	findIn := func(dir string) *helperFile {
@@ -153,7 +153,7 @@ func binaryPlatform(path string) (string, error) {
 
 // checkBinaryMatches returns an error unless the file at path is the running version of requeen, built for the given
 // platform.
-func (hs *Helpers) checkBinaryMatches(path, system string) error {
+func (hs *HelperFinder) checkBinaryMatches(path, system string) error {
 	have, err := binaryPlatform(path)
 	if err != nil {
 		return err

@@ -70,7 +70,7 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 			return helperSays(errors.New(args[0] + " needs two paths"))
 		}
 		if args[0] == "unshare" {
-			return helperSays(staging.Unshare(args[1], args[2]))
+			return helperSays(staging.RemoveSharedHardLinks(args[1], args[2]))
 		}
 		return helperSays(staging.Serve(args[1], args[2], stdin, stdout))
 	case "widen-pipes":
@@ -89,7 +89,7 @@ func packsMain(args []string, stdin io.Reader, stdout io.Writer) int {
 		return helperSays(errors.New("packs needs a program"))
 	}
 	ssh.EnlargePipeBuffer(os.Stdin)
-	err := packs.Run(context.Background(), struct {
+	err := packs.RunRestic(context.Background(), struct {
 		io.Reader
 		io.Writer
 	}{stdin, stdout}, os.Stderr, args[0], args[1:]...)

@@ -15,15 +15,15 @@ import (
 type Options struct {
 	// SSHConfig is the file for ssh's option -F. If it is empty, ssh reads its default files.
 	SSHConfig string
-	// Helper lists requeen binaries for the hosts, or directories that contain them, in the format of PATH.
-	Helper string
-	// Restic is the path of restic on this machine. If it is empty, restic is looked up in PATH.
-	Restic string
-	// Zstd decompresses output that a host has compressed with zstd, which takes half the time of gzip. If it is nil,
+	// HelperPaths lists requeen binaries for the hosts, or directories that contain them, in the format of PATH.
+	HelperPaths string
+	// ResticPath is the path of restic on this machine. If it is empty, restic is looked up in PATH.
+	ResticPath string
+	// DecompressZstd decompresses output that a host has compressed with zstd, which takes half the time of gzip. If it is nil,
 	// hosts do not use zstd for their output.
-	Zstd func(io.Reader) (io.ReadCloser, error)
-	// PackZstd compresses the binaries that are uploaded to hosts that have zstd. If it is nil, gzip is used.
-	PackZstd func(io.Writer, io.Reader) error
+	DecompressZstd func(io.Reader) (io.ReadCloser, error)
+	// CompressZstd compresses the binaries that are uploaded to hosts that have zstd. If it is nil, gzip is used.
+	CompressZstd func(io.Writer, io.Reader) error
 
 	// isLocalOnly is set for the pool of a helper process, which contains only the host that the helper runs on.
 	isLocalOnly bool
@@ -37,7 +37,7 @@ type Pool struct {
 	*ssh.Pool
 	options     Options
 	hosts       map[string]*Host
-	helpers     *Helpers
+	helpers     *HelperFinder
 	localRestic func() localRestic
 }
 
@@ -72,8 +72,8 @@ func NewPool(targets []ssh.Target, o Options) (*Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Pool{Pool: connections, options: o, hosts: map[string]*Host{}, helpers: NewHelpers(o.Helper)}
-	p.localRestic = sync.OnceValue(func() localRestic { return findLocalRestic(o.Restic) })
+	p := &Pool{Pool: connections, options: o, hosts: map[string]*Host{}, helpers: NewHelperFinder(o.HelperPaths)}
+	p.localRestic = sync.OnceValue(func() localRestic { return findLocalRestic(o.ResticPath) })
 	for _, t := range targets {
 		connection, _ := connections.Host(t.Name)
 		p.hosts[t.Name] = &Host{Host: connection, pool: p, uploadLock: make(chan struct{}, 1)}

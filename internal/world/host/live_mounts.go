@@ -12,9 +12,9 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Inside inspects mounts as the containers' own processes see them. It returns the mounts with their owner and faults
+// InspectLiveMounts inspects mounts as the containers' own processes see them. It returns the mounts with their owner and faults
 // filled in, such as being outdated or unreadable. It needs no program in the containers' images.
-func (h *Host) Inside(ctx context.Context, machineID string, mounts []state.LiveMount) ([]state.LiveMount, error) {
+func (h *Host) InspectLiveMounts(ctx context.Context, machineID string, mounts []state.LiveMount) ([]state.LiveMount, error) {
 	mounts = lists.Filter(mounts, func(m state.LiveMount) bool {
 		return !strings.ContainsAny(m.Target+m.Path, "\x00\n\r")
 	})
@@ -52,7 +52,7 @@ func (h *Host) Inside(ctx context.Context, machineID string, mounts []state.Live
 		m.Seen = &state.MountedPlace{Owner: owner - m.UserOffset, HasFiles: hasFiles}
 		m.ChangedAt = time.UnixMilli(int64(changed * 1000))
 		if owner < first || owner-first >= count {
-			m.Seen.Owner = state.ForeignOwner
+			m.Seen.Owner = state.UnmappedOwner
 		}
 	}
 	return mounts, nil

@@ -18,7 +18,7 @@ func TestInsideComparesAMountWithItsPlaceOnTheHost(t *testing.T) {
 	// This process stands for a container, and its root for a mount.
 	mounts := []state.LiveMount{{Process: os.Getpid(), Target: "/", Path: "/"}, {Process: os.Getpid(), Target: "/", Path: root},
 		{Process: os.Getpid(), Target: root, Path: "/"}, {Process: 1 << 30, Target: "/", Path: root}}
-	seen, err := f.host.Inside(t.Context(), "machine1", mounts)
+	seen, err := f.host.InspectLiveMounts(t.Context(), "machine1", mounts)
 	outdated := lists.Map(seen, func(m state.LiveMount) bool { return m.IsOutdated })
 	if err != nil || !slices.Equal(outdated, []bool{false, true, false, false}) {
 		t.Errorf("of its place, another place, no mount point and no process, outdated are %v: %v", outdated, err)
@@ -31,7 +31,7 @@ func TestInsideComparesAMountWithItsPlaceOnTheHost(t *testing.T) {
 func TestInsideTellsAnUnreadableMountFromAnEndedProcess(t *testing.T) {
 	f := newFakeHost(t)
 	mounts := []state.LiveMount{{Process: os.Getpid(), Target: "/", Path: f.path("gone")}, {Process: 1 << 30, Target: "/", Path: "/"}}
-	seen, err := f.host.Inside(t.Context(), "machine1", mounts)
+	seen, err := f.host.InspectLiveMounts(t.Context(), "machine1", mounts)
 	if err != nil || !seen[0].IsUnreadable || seen[1].IsUnreadable {
 		t.Errorf("the mounts are %+v: %v", seen, err)
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// MeasureCopies returns the size and the newest modification time of the files in each directory, in the order of dirs.
+// MeasureDirectories returns the size and the newest modification time of the files in each directory, in the order of dirs.
 // It leaves the IDs empty. The entry is zero for a directory that the host can't read, or can't measure within limit.
-func (h *Host) MeasureCopies(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy {
+func (h *Host) MeasureDirectories(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy {
 	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
 	copies := make([]state.LocalCopy, len(dirs))
 	command := ssh.Command{

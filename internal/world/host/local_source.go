@@ -22,34 +22,34 @@ import (
 	"github.com/requeen/requeen/internal/world/host/scripts"
 )
 
-// OwnPlace describes a directory or file to back up, as the helper process sees it on its own host.
-type OwnPlace struct {
+// LocalSource describes a directory or file to back up, as the helper process sees it on its own host.
+type LocalSource struct {
 	// Path is the absolute path, with symbolic links resolved.
 	Path string
-	// Apart lists the directories below Path whose contents are not backed up: mount points of other file systems, and
+	// SkippedDirs lists the directories below Path whose contents are not backed up: mount points of other file systems, and
 	// the directory's own btrfs snapshots.
-	Apart []string
+	SkippedDirs []string
 	// Exclude holds the patterns of the files that are not backed up.
 	Exclude []string
 }
 
-// FindOwnPlace resolves a data source on this machine and finds the directories to skip, with the same checks that
+// ResolveLocalSource resolves a data source on this machine and finds the directories to skip, with the same checks that
 // data.sh makes before it reads. It returns an error if the source's volume or disk is not mounted. mountTable is the
 // path of the mountinfo file.
-func FindOwnPlace(ctx context.Context, s DataSource, mountTable string) (OwnPlace, error) {
+func ResolveLocalSource(ctx context.Context, s DataSource, mountTable string) (LocalSource, error) {
 	realPath, err := filepath.EvalSymlinks(s.Path)
 	var info fs.FileInfo
 	if err == nil {
 		info, err = os.Stat(realPath)
 	}
-	p := OwnPlace{Path: realPath, Exclude: slices.Clone(s.Exclude)}
+	p := LocalSource{Path: realPath, Exclude: slices.Clone(s.Exclude)}
 	switch {
 	case err != nil:
 		return p, fmt.Errorf("%s is neither a directory nor a regular file", s.Path)
 	case realPath == "/":
 		return p, errors.New("restic can't store / as a whole")
 	case !info.IsDir():
-		return OwnPlace{Path: realPath}, nil
+		return LocalSource{Path: realPath}, nil
 	}
 	if witness, err := os.Stat(s.Witness); s.Witness != "" && (err != nil || !os.SameFile(info, witness)) {
 		return p, fmt.Errorf("the volume is not mounted on %s: the container that held it has ended, "+
@@ -68,14 +68,14 @@ func FindOwnPlace(ctx context.Context, s DataSource, mountTable string) (OwnPlac
 	}
 	on := mountContaining(realPath, mounts)
 	for _, m := range mounts {
-		isBelow := m.mountPoint != realPath && state.Within(m.mountPoint, realPath)
+		isBelow := m.mountPoint != realPath && state.IsPathWithin(m.mountPoint, realPath)
 		if isBelow && m.device != on.device {
-			p.Apart = lists.AppendNew(p.Apart, m.mountPoint)
+			p.SkippedDirs = lists.AppendNew(p.SkippedDirs, m.mountPoint)
 		}
 	}
 	// snapper keeps its snapshots here. Each of them would add all the data once more.
 	if changes.IsSubvolume(realPath + "/.snapshots") {
-		p.Apart = lists.AppendNew(p.Apart, realPath+"/.snapshots")
+		p.SkippedDirs = lists.AppendNew(p.SkippedDirs, realPath+"/.snapshots")
 	}
 	// A new file system has an empty lost+found, which must not count as data.
 	if on.mountPoint == realPath && isEmptyDirectory(realPath+"/lost+found") {
@@ -94,24 +94,24 @@ func isEmptyDirectory(dir string) bool {
 	return errors.Is(err, io.EOF)
 }
 
-// Source returns the directory and its exclusions in the form that package changes needs to detect changed files.
-func (p OwnPlace) Source() changes.Source {
+// ChangeDetectionSource returns the directory and its exclusions in the form that package changes needs to detect changed files.
+func (p LocalSource) ChangeDetectionSource() changes.Source {
 	s := changes.Source{Path: p.Path, IsExcluded: func(relative string) bool {
 		if strings.Contains(relative, ".requeen-") && IsExcluded(relative, setAsidePatterns) {
 			return true
 		}
 		return len(p.Exclude) > 0 && IsExcluded(relative, p.Exclude)
 	}}
-	for _, dir := range p.Apart {
-		s.Apart = append(s.Apart, strings.TrimPrefix(dir, p.Path+"/"))
+	for _, dir := range p.SkippedDirs {
+		s.SkippedDirs = append(s.SkippedDirs, strings.TrimPrefix(dir, p.Path+"/"))
 	}
 	return s
 }
 
 // ResticOptions returns the restic options that skip the source's excluded files and skipped directories. top is the
 // path under which restic sees the source.
-func (p OwnPlace) ResticOptions(top string) (options []string) {
-	prefix := "--exclude=" + LiteralPattern(top)
+func (p LocalSource) ResticOptions(top string) (options []string) {
+	prefix := "--exclude=" + EscapeGlob(top)
 	for _, pattern := range p.Exclude {
 		if pattern = portableGlob(pattern); strings.Contains(pattern, "/") {
 			options = append(options, prefix+path.Clean("/"+pattern))
@@ -119,8 +119,8 @@ func (p OwnPlace) ResticOptions(top string) (options []string) {
 			options = append(options, prefix+"/**/"+pattern)
 		}
 	}
-	for _, dir := range p.Apart { // --one-file-system would also drop all files on overlayfs, and btrfs subvolumes.
-		options = append(options, prefix+LiteralPattern(strings.TrimPrefix(dir, p.Path))+"/*")
+	for _, dir := range p.SkippedDirs { // --one-file-system would also drop all files on overlayfs, and btrfs subvolumes.
+		options = append(options, prefix+EscapeGlob(strings.TrimPrefix(dir, p.Path))+"/*")
 	}
 	return options
 }

@@ -47,13 +47,13 @@ type Connection interface {
 	Answers() bool
 	IsBehindJump(ctx context.Context) bool
 	Patience() time.Duration
-	Ready(ctx context.Context) error
+	PrepareSocketRelay(ctx context.Context) error
 	Took() time.Time
-	SeparateBulk()
+	UseSeparateBulkConnections()
 	EngineSocket(ctx context.Context, service string) (string, error)
 	DialSocket(ctx context.Context, path string) (net.Conn, error)
 	DialTCP(ctx context.Context, addr string) (ssh.TCPAnswer, error)
-	DialAll(ctx context.Context, addrs []string) (map[string]ssh.TCPAnswer, error)
+	DialTCPAll(ctx context.Context, addrs []string) (map[string]ssh.TCPAnswer, error)
 	WhileListening(ctx context.Context, port string, f func()) error
 	Guarded(ctx context.Context, g Guard, f func(context.Context) error) error
 }
@@ -64,23 +64,23 @@ type Inspector interface {
 	SwarmFiles(ctx context.Context, swarmDir string) ([]string, error)
 	NodeKey(ctx context.Context, swarmDir string, isOptional bool) (string, error)
 	OpenLive(ctx context.Context, swarmDir string) (io.ReadCloser, error)
-	Paths(ctx context.Context, paths []string) PathReport
-	Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
+	InspectPaths(ctx context.Context, paths []string) PathReport
+	MeasureSizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
 	DiskUsage(ctx context.Context, path string, limit time.Duration) int64
-	MeasureCopies(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
-	Directories(ctx context.Context, paths []string, mounts []ContainerPath) DirectoryReport
+	MeasureDirectories(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
+	IdentifyDirectories(ctx context.Context, paths []string, mounts []ContainerPath) DirectoryReport
 	ListFiles(ctx context.Context, dir string, limit time.Duration) (files []ListedFile, isComplete bool)
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	Beside(ctx context.Context, machineID, place string, dirs []string) (map[string]string, error)
 	BesideEach(ctx context.Context, machineID string, places, dirs []string) (map[string]map[string]string, error)
-	Mounters(ctx context.Context, machineID string, places []string) ([][]Mounter, error)
-	Inside(ctx context.Context, machineID string, mounts []state.LiveMount) ([]state.LiveMount, error)
-	Databases(ctx context.Context, directory string) (Databases, error)
-	ErlangNodes(ctx context.Context, directories []string) ([]ErlangNode, error)
+	FindMountingProcesses(ctx context.Context, machineID string, places []string) ([][]MountingProcess, error)
+	InspectLiveMounts(ctx context.Context, machineID string, mounts []state.LiveMount) ([]state.LiveMount, error)
+	FindDatabases(ctx context.Context, directory string) (DatabaseReport, error)
+	FindErlangNodeDirs(ctx context.Context, directories []string) ([]ErlangNodeDir, error)
 	ListeningPorts(ctx context.Context) (map[string][]int, error)
 	RegistryLogin(ctx context.Context, reference string) string
-	Program(ctx context.Context, name string) (state.Program, error)
-	HasRoom(ctx context.Context, dir string, bytes int64) error
+	ProgramWithLibraries(ctx context.Context, name string) (state.Program, error)
+	CheckFreeSpace(ctx context.Context, dir string, bytes int64) error
 }
 
 // SwarmCopier copies a manager's swarm directory for a backup, and writes the host's copy of the state record.
@@ -91,7 +91,7 @@ type SwarmCopier interface {
 	SealedKey(ctx context.Context, id string) ([]byte, error)
 	RemoveRun(ctx context.Context, id string, token uint64) error
 	StartEngine(ctx context.Context, e EngineStart) error
-	WriteRecordCopy(ctx context.Context, cluster, machineID, text string) error
+	WriteStateRecordCopy(ctx context.Context, cluster, machineID, text string) error
 	NoteDisk(ctx context.Context, swarmDir string) error
 }
 
@@ -112,7 +112,7 @@ type SwarmReplacer interface {
 // DataReader reads the applications' data.
 type DataReader interface {
 	OpenSource(ctx context.Context, machineID string, source DataSource) (*DataStream, error)
-	OpenPaused(ctx context.Context, machineID string, c PausedCopy) (io.ReadCloser, error)
+	OpenPausedCopy(ctx context.Context, machineID string, c PausedCopy) (io.ReadCloser, error)
 	ChangedFiles(ctx context.Context, top string, dirs []string, after time.Time) ([]string, error)
 	CountSQLite(ctx context.Context, dir string, files []string) (counts database.Counts, err error)
 }
@@ -125,37 +125,37 @@ type DataWriter interface {
 	) (DataRestored, error)
 	LookData(ctx context.Context, r DataRestore) (DataPlace, error)
 	ForgetData(ctx context.Context, r DataRestore) (replaced bool, err error)
-	RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestored, error)
+	RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestoreResult, error)
 	SetDataAside(ctx context.Context, r DataRestore) (asides []string, err error)
 	RestoredVolume(ctx context.Context, restore string) (string, error)
 	RemoveMountedAside(ctx context.Context, g Guard, restore, dir string, in MountedVolume) error
-	ExcludedFileIn(ctx context.Context, aside, place string, patterns []string) (name string, _ error)
+	FindExcludedFile(ctx context.Context, aside, place string, patterns []string) (name string, _ error)
 	MakeLinks(ctx context.Context, g Guard, links []state.Link) error
 	MakeDirectory(ctx context.Context, g Guard, e state.ExcludedPath) error
-	KeepStopped(ctx context.Context, names []string, lines string) error
-	Stopped(ctx context.Context, names []string) (string, error)
-	ForgetStopped(ctx context.Context, names []string) error
-	DumpRecord(g Guard, id, name string) DumpRecord
+	SaveContainerDefinitions(ctx context.Context, names []string, lines string) error
+	ReadContainerDefinitions(ctx context.Context, names []string) (string, error)
+	DeleteContainerDefinitions(ctx context.Context, names []string) error
+	DumpRestoreRecord(g Guard, id, name string) DumpRestoreRecord
 	Disks(dataRoot string) DiskSyncer
 }
 
 // HelperRunner runs requeen's own binary and restic on a host.
 type HelperRunner interface {
 	EnsureHelper(ctx context.Context) (string, error)
-	Restic(ctx context.Context) (string, error)
-	ResticPassword(ctx context.Context, machineID, name, fresh string) (string, error)
+	EnsureRestic(ctx context.Context) (string, error)
+	EnsureResticPassword(ctx context.Context, machineID, name, fresh string) (string, error)
 	ResticPasswords(ctx context.Context, prefix string) ([]string, error)
 	RunReadHelper(ctx context.Context, machineID, helper string, stdin io.Reader, stdout io.Writer) error
-	BackUp(ctx context.Context, b ResticBackup, link ResticLink) (isIncomplete bool, _ error)
-	BackUpStream(ctx context.Context, s ResticStream, link ResticLink) error
-	BeginTogether(ctx context.Context, all []Unpacking) (b Begun, err error)
-	UnpackTogether(ctx context.Context, b Begun) ([]string, error)
-	FillTogether(ctx context.Context, all []DataRestore) ([]string, error)
-	CopyKeys(ctx context.Context, cluster string) ([]string, error)
-	KeepCopies(ctx context.Context, g Guard, keys []string) error
-	AdoptCopies(ctx context.Context, g Guard, orders []Copy) ([]string, error)
-	UpdateCopies(
-		ctx context.Context, g Guard, updates []*CopyUpdate, isLast bool, progress func(bytes, total int64),
+	RunResticBackup(ctx context.Context, b ResticBackup, link ResticConnection) (isIncomplete bool, _ error)
+	BackUpStream(ctx context.Context, s ResticStream, link ResticConnection) error
+	BeginRestoreBatch(ctx context.Context, all []RestoreWithArchive) (b RestoreBatch, err error)
+	UnpackRestoreBatch(ctx context.Context, b RestoreBatch) ([]string, error)
+	FinishRestoreBatch(ctx context.Context, all []DataRestore) ([]string, error)
+	ListMoveCopyKeys(ctx context.Context, cluster string) ([]string, error)
+	RemoveMoveCopiesExcept(ctx context.Context, g Guard, keys []string) error
+	AdoptMoveCopies(ctx context.Context, g Guard, orders []MoveCopy) ([]string, error)
+	UpdateMoveCopies(
+		ctx context.Context, g Guard, updates []*MoveCopyUpdate, isLast bool, progress func(bytes, total int64),
 	) error
 }
 
@@ -164,19 +164,19 @@ type Scheduler interface {
 	PutSchedule(ctx context.Context, s Schedule) error
 	TakeSchedule(ctx context.Context, cluster, backup, machineID string, token uint64) error
 	ScheduleFiles(ctx context.Context, cluster, backup string) (map[string][]byte, error)
-	CarryHelpers(ctx context.Context, systems []string) ([]byte, error)
-	Rehearse(ctx context.Context, s Schedule) (r RehearsalResult, err error)
-	MarkSchedule(ctx context.Context, s Schedule, verdict string) error
+	UploadHelpersForPlatforms(ctx context.Context, systems []string) ([]byte, error)
+	RunPreflightCheck(ctx context.Context, s Schedule) (r RehearsalResult, err error)
+	RecordPreflightVerdict(ctx context.Context, s Schedule, verdict string) error
 	RunAsSchedule(ctx context.Context, c ScheduleCommand) (CommandResult, error)
-	RecordProtection(ctx context.Context, cluster, machineID string, record state.AppliedProtection) error
-	MakeKey(ctx context.Context, a AccessOf) (string, error)
-	RemoveKey(ctx context.Context, a AccessOf) error
-	PutRoute(ctx context.Context, a AccessOf, r state.Route, hostKeys []string) error
-	RemoveRoute(ctx context.Context, a AccessOf, node string) error
-	Grant(ctx context.Context, a AccessOf, user, from, public string) ([]string, error)
-	Revoke(ctx context.Context, a AccessOf) error
-	PutServerRoute(ctx context.Context, a AccessOf, l ServerLogin) error
-	TrySFTP(ctx context.Context, server ssh.Target) (SFTPLoginResult, error)
+	WriteAppliedProtection(ctx context.Context, cluster, machineID string, record state.AppliedProtection) error
+	EnsureScheduleKey(ctx context.Context, a ScheduleGuard) (string, error)
+	RemoveScheduleKey(ctx context.Context, a ScheduleGuard) error
+	AddSSHRoute(ctx context.Context, a ScheduleGuard, r state.Route, hostKeys []string) error
+	RemoveSSHRoute(ctx context.Context, a ScheduleGuard, node string) error
+	AuthorizeScheduleKey(ctx context.Context, a ScheduleGuard, user, from, public string) ([]string, error)
+	RevokeScheduleKey(ctx context.Context, a ScheduleGuard) error
+	AddSFTPRoute(ctx context.Context, a ScheduleGuard, l SFTPLogin) error
+	TrySFTPLogin(ctx context.Context, server ssh.Target) (SFTPLoginResult, error)
 }
 
 // CommandRunner runs shell commands and drills.

@@ -13,18 +13,18 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Mounter describes one process that represents its mount namespace.
-type Mounter struct {
+// MountingProcess describes one process that represents its mount namespace.
+type MountingProcess struct {
 	PID, Command string
 	// Cgroup is the content of /proc/PID/cgroup, which contains the ID of the process's container.
 	Cgroup string
 	mounts []mountEntry
 }
 
-// Mounters returns, for each path, the processes that have mounted that path or something below it. Such a process
+// FindMountingProcesses returns, for each path, the processes that have mounted that path or something below it. Such a process
 // would keep the old data after a restore. A mount that only mirrors one of the host's own mounts does not count,
 // because every container that monitors a disk has those.
-func (h *Host) Mounters(ctx context.Context, machineID string, paths []string) ([][]Mounter, error) {
+func (h *Host) FindMountingProcesses(ctx context.Context, machineID string, paths []string) ([][]MountingProcess, error) {
 	args := append([]string{machineID}, paths...)
 	out, err := h.Output(ctx, ssh.Command{Script: scripts.PrintMountTables, Args: args, Root: true})
 	if err != nil {
@@ -40,7 +40,7 @@ func (h *Host) Mounters(ctx context.Context, machineID string, paths []string) (
 
 // parseMountingProcesses parses the output of mounters.sh. It returns, for each path in the output, the processes that
 // have mounted it.
-func parseMountingProcesses(text string) [][]Mounter {
+func parseMountingProcesses(text string) [][]MountingProcess {
 	files := map[string][]string{}
 	var pids []string
 	name := ""
@@ -55,17 +55,17 @@ func parseMountingProcesses(text string) [][]Mounter {
 		}
 	}
 	onHost := lists.Map(files["host"], parseMount)
-	all := lists.Map(pids, func(pid string) Mounter {
-		return Mounter{
+	all := lists.Map(pids, func(pid string) MountingProcess {
+		return MountingProcess{
 			PID:     pid,
 			Command: strings.Join(files[pid+"/comm"], ""),
 			Cgroup:  strings.Join(files[pid+"/cgroup"], "\n"),
 			mounts:  lists.Map(files[pid+"/mountinfo"], parseMount),
 		}
 	})
-	return lists.Map(files["places"], func(place string) []Mounter {
+	return lists.Map(files["places"], func(place string) []MountingProcess {
 		at := fileSystemPathOf(place, onHost)
-		return lists.Filter(all, func(p Mounter) bool {
+		return lists.Filter(all, func(p MountingProcess) bool {
 			return slices.ContainsFunc(p.mounts, func(m mountEntry) bool {
 				return m.mountedDirectory().isWithin(at) && isNamespaceSpecificMount(m, p.mounts, onHost)
 			})
@@ -81,7 +81,7 @@ func (l fileSystemPath) isWithin(dir fileSystemPath) bool {
 	if l.device == "" || l.device != dir.device {
 		return false
 	}
-	return state.Within(l.path, dir.path)
+	return state.IsPathWithin(l.path, dir.path)
 }
 
 // mountedDirectory returns the location of the directory that the mount makes visible. For NFS, that path is in the

@@ -18,21 +18,21 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Copy is a copy of a volume or directory that a move transfers to its target host in advance, while the application
+// MoveCopy is a copy of a volume or directory that a move transfers to its target host in advance, while the application
 // still runs.
-type Copy = fill.Copy
+type MoveCopy = fill.Copy
 
-// CopyOrder returns the request for the advance copy, stored under key, that the restore is to use as its data.
-func (r DataRestore) CopyOrder(key string) Copy {
-	return Copy{Key: key, Place: r.fillTarget(), Replaces: !r.Fill}
+// MoveCopyRequest returns the request for the advance copy, stored under key, that the restore is to use as its data.
+func (r DataRestore) MoveCopyRequest(key string) MoveCopy {
+	return MoveCopy{Key: key, Place: r.fillTarget(), Replaces: !r.Fill}
 }
 
 // moveCopyKeysScript prints "keys" and the names of the JSON files in a directory, without their extension.
 const moveCopyKeysScript = `printf '\nkeys'; for f in "$1"/*.json; do f=${f%.json}; ! [ -f "$f.json" ] || printf ' %s' "${f##*/}"; done; echo`
 
-// CopyKeys returns the keys of the copies that moves of a cluster have transferred to the host in advance. It needs no
+// ListMoveCopyKeys returns the keys of the copies that moves of a cluster have transferred to the host in advance. It needs no
 // helper binary, and changes nothing.
-func (h *Host) CopyKeys(ctx context.Context, cluster string) ([]string, error) {
+func (h *Host) ListMoveCopyKeys(ctx context.Context, cluster string) ([]string, error) {
 	if err := checkName("cluster", cluster); err != nil {
 		return nil, err
 	}
@@ -41,44 +41,44 @@ func (h *Host) CopyKeys(ctx context.Context, cluster string) ([]string, error) {
 	return strings.Fields(strings.TrimPrefix(words.LastLine(out), "keys")), err
 }
 
-// KeepCopies removes the copies that moves of the guard's cluster have transferred to the host in advance, except those
+// RemoveMoveCopiesExcept removes the copies that moves of the guard's cluster have transferred to the host in advance, except those
 // with the given keys.
-func (h *Host) KeepCopies(ctx context.Context, g Guard, keys []string) error {
-	kept := lists.Map(keys, func(key string) Copy { return Copy{Key: key} })
-	_, err := h.sendMoveCopyRequest(ctx, g, fill.Request{Act: fill.KeepCopies, Copies: kept})
+func (h *Host) RemoveMoveCopiesExcept(ctx context.Context, g Guard, keys []string) error {
+	kept := lists.Map(keys, func(key string) MoveCopy { return MoveCopy{Key: key} })
+	_, err := h.sendMoveCopyRequest(ctx, g, fill.Request{Act: fill.RemoveOtherCopies, Copies: kept})
 	return err
 }
 
-// AdoptCopies turns copies that a move has transferred in advance into the unpacked data of their restores, and returns
+// AdoptMoveCopies turns copies that a move has transferred in advance into the unpacked data of their restores, and returns
 // the IDs of those restores. It removes the copies that it can't use.
-func (h *Host) AdoptCopies(ctx context.Context, g Guard, requests []Copy) ([]string, error) {
-	adopted, err := h.sendMoveCopyRequest(ctx, g, fill.Request{Act: fill.AdoptCopies, Copies: requests})
-	return lists.Map(adopted, func(c Copy) string { return c.Place.ID }), err
+func (h *Host) AdoptMoveCopies(ctx context.Context, g Guard, requests []MoveCopy) ([]string, error) {
+	adopted, err := h.sendMoveCopyRequest(ctx, g, fill.Request{Act: fill.MoveCopiesIntoRestores, Copies: requests})
+	return lists.Map(adopted, func(c MoveCopy) string { return c.Place.ID }), err
 }
 
 // maxConcurrentCopyBuilds is the number of a move's copies that one host builds concurrently.
 const maxConcurrentCopyBuilds = 4
 
-// CopyUpdate is a request to update one of a move's advance copies. UpdateCopies stores the result in IsCurrent and
+// MoveCopyUpdate is a request to update one of a move's advance copies. UpdateMoveCopies stores the result in IsCurrent and
 // Transfer.
-type CopyUpdate struct {
-	Copy
+type MoveCopyUpdate struct {
+	MoveCopy
 	// Source provides the files that the copy is to hold.
 	Source staging.Source
 
 	// IsCurrent reports whether the copy holds the wanted files after the update.
 	IsCurrent bool
 	// Transfer counts the files and bytes that the update has written.
-	Transfer staging.Transfer
+	Transfer staging.TransferStats
 }
 
-// UpdateCopies creates or updates a move's advance copies, so that they hold the wanted files. It makes no copy that
-// could not be renamed to its restore target later. isLast means that AdoptCopies follows. progress gets the bytes
+// UpdateMoveCopies creates or updates a move's advance copies, so that they hold the wanted files. It makes no copy that
+// could not be renamed to its restore target later. isLast means that AdoptMoveCopies follows. progress gets the bytes
 // transferred so far, and the total by which the copies are expected to grow.
-func (h *Host) UpdateCopies(
-	ctx context.Context, g Guard, updates []*CopyUpdate, isLast bool, progress func(bytes, total int64),
+func (h *Host) UpdateMoveCopies(
+	ctx context.Context, g Guard, updates []*MoveCopyUpdate, isLast bool, progress func(bytes, total int64),
 ) error {
-	requests := lists.Map(updates, func(u *CopyUpdate) Copy { return u.Copy })
+	requests := lists.Map(updates, func(u *MoveCopyUpdate) MoveCopy { return u.MoveCopy })
 	prepared, err := h.sendMoveCopyRequest(ctx, g, fill.Request{
 		Act: fill.PrepareCopies, Attempt: rand.Text(), Copies: requests, IsLast: isLast,
 	})
@@ -90,8 +90,8 @@ func (h *Host) UpdateCopies(
 	for _, c := range prepared {
 		total += c.Place.Bytes
 	}
-	updateOf := func(c Copy) *CopyUpdate {
-		return lists.Find(updates, func(u *CopyUpdate) bool { return u.Key == c.Key })
+	updateOf := func(c MoveCopy) *MoveCopyUpdate {
+		return lists.Find(updates, func(u *MoveCopyUpdate) bool { return u.Key == c.Key })
 	}
 	builds.SetLimit(maxConcurrentCopyBuilds)
 	for _, c := range prepared {
@@ -101,7 +101,7 @@ func (h *Host) UpdateCopies(
 		if u.IsCurrent {
 			continue
 		}
-		tree := &Tree{Source: u.Source, Progress: func(bytes int64) {
+		tree := &SnapshotTree{Source: u.Source, Progress: func(bytes int64) {
 			mu.Lock()
 			defer mu.Unlock()
 			sum += max(bytes-counted, 0)
@@ -109,7 +109,7 @@ func (h *Host) UpdateCopies(
 			progress(sum, total)
 		}}
 		builds.Go(func() error {
-			command, err := h.fillHelperCommand(ctx, g, fill.Request{Act: fill.BuildCopy, Copies: []Copy{c}})
+			command, err := h.fillHelperCommand(ctx, g, fill.Request{Act: fill.BuildCopy, Copies: []MoveCopy{c}})
 			if err == nil {
 				request := staging.Request{Version: string(c.Wanted), IsFile: c.Place.IsFile, IsLast: isLast}
 				u.Transfer, err = h.runStagingBuild(ctx, command, request, tree)
@@ -120,7 +120,7 @@ func (h *Host) UpdateCopies(
 		})
 	}
 	err = cmp.Or(err, builds.Wait())
-	built := lists.Filter(prepared, func(c Copy) bool { return c.Holds == nil && updateOf(c).IsCurrent })
+	built := lists.Filter(prepared, func(c MoveCopy) bool { return c.Holds == nil && updateOf(c).IsCurrent })
 	if len(built) > 0 {
 		_, failure := h.sendMoveCopyRequest(ctx, g, fill.Request{Act: fill.FinishCopies, Copies: built})
 		return cmp.Or(err, failure)
@@ -128,9 +128,9 @@ func (h *Host) UpdateCopies(
 	return err
 }
 
-func (h *Host) sendMoveCopyRequest(ctx context.Context, g Guard, q fill.Request) ([]Copy, error) {
+func (h *Host) sendMoveCopyRequest(ctx context.Context, g Guard, q fill.Request) ([]MoveCopy, error) {
 	if err := errors.Join(checkName("cluster", g.Cluster), checkToken(g.Token)); err != nil {
 		return nil, err
 	}
-	return runFillHelper[Copy](ctx, h, g, q)
+	return runFillHelper[MoveCopy](ctx, h, g, q)
 }

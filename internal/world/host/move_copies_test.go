@@ -46,35 +46,35 @@ func (c *copyHost) must(err error) {
 
 func (c *copyHost) guard() Guard { return Guard{Cluster: "prod", Token: 7, MachineID: "machine1"} }
 
-func (c *copyHost) recorded() (only Copy) {
+func (c *copyHost) recorded() (only MoveCopy) {
 	c.t.Helper()
 	c.must(json.Unmarshal([]byte(read(c.t, c.path("state/ahead/prod/"+copyKey+".json"))), &only))
 	return only
 }
 
 // order backs the directory up, and returns the order for its copy.
-func (c *copyHost) order() *CopyUpdate {
+func (c *copyHost) order() *MoveCopyUpdate {
 	c.t.Helper()
 	ctx := c.t.Context()
 	added, err := c.repo.Serve(ctx, restic.Access{MayAdd: true}, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		_, err := c.host.BackUp(ctx, ResticBackup{MachineID: "machine1", From: c.dir}, ResticLink{Password: password, Conn: conn})
+		_, err := c.host.RunResticBackup(ctx, ResticBackup{MachineID: "machine1", HelperDir: c.dir}, ResticConnection{Password: password, Conn: conn})
 		return err
 	})
 	c.must(err)
 	tree, err := c.repo.Tree(ctx, added.Snapshots[0], "volume-pg")
 	c.must(err)
 	tree.IsFile = c.r.File
-	order := &CopyUpdate{Copy: c.r.CopyOrder(copyKey), Source: tree}
-	order.Wanted, err = tree.Top(ctx)
+	order := &MoveCopyUpdate{MoveCopy: c.r.MoveCopyRequest(copyKey), Source: tree}
+	order.Wanted, err = tree.RootEntryJSON(ctx)
 	c.must(err)
 	return order
 }
 
-func (c *copyHost) build(order *CopyUpdate) error {
-	return c.host.UpdateCopies(c.t.Context(), c.guard(), []*CopyUpdate{order}, false, func(_, _ int64) {})
+func (c *copyHost) build(order *MoveCopyUpdate) error {
+	return c.host.UpdateMoveCopies(c.t.Context(), c.guard(), []*MoveCopyUpdate{order}, false, func(_, _ int64) {})
 }
 
-func (c *copyHost) update() *CopyUpdate {
+func (c *copyHost) update() *MoveCopyUpdate {
 	c.t.Helper()
 	order := c.order()
 	if c.must(c.build(order)); !order.IsCurrent {
@@ -103,13 +103,13 @@ func (c *copyHost) interruptUpdate(meanwhile func()) {
 	}
 }
 
-func (c *copyHost) adopt(order *CopyUpdate, want ...string) {
+func (c *copyHost) adopt(order *MoveCopyUpdate, want ...string) {
 	c.t.Helper()
-	adopted, err := c.host.AdoptCopies(c.t.Context(), c.guard(), []Copy{order.Copy})
+	adopted, err := c.host.AdoptMoveCopies(c.t.Context(), c.guard(), []MoveCopy{order.MoveCopy})
 	if c.must(err); !slices.Equal(adopted, want) {
 		c.t.Fatalf("adopted are %q, want %q", adopted, want)
 	}
-	if keys, err := c.host.CopyKeys(c.t.Context(), "prod"); err != nil || len(keys) > 0 || exists(c.path("state/ahead")) {
+	if keys, err := c.host.ListMoveCopyKeys(c.t.Context(), "prod"); err != nil || len(keys) > 0 || exists(c.path("state/ahead")) {
 		c.t.Errorf("copies are left: %q, %v", keys, err)
 	}
 }
@@ -124,7 +124,7 @@ func (c *copyHost) restoresWithoutTransfer() DataRestored {
 func TestACopyOutlastsAnInterruptedTransfer(t *testing.T) {
 	c := newCopyHost(t)
 	c.update()
-	if keys, err := c.host.CopyKeys(t.Context(), "prod"); err != nil || !slices.Equal(keys, []string{copyKey}) {
+	if keys, err := c.host.ListMoveCopyKeys(t.Context(), "prod"); err != nil || !slices.Equal(keys, []string{copyKey}) {
 		t.Errorf("the keys are %q: %v", keys, err)
 	}
 	c.holds()
@@ -134,7 +134,7 @@ func TestACopyOutlastsAnInterruptedTransfer(t *testing.T) {
 	c.interruptUpdate(func() {})
 	write(t, c.recorded().Dir+"/data.requeen-ahead.part.X/data/new", "of an earlier release", 0o600)
 	order := c.update()
-	if order.Transfer != (staging.Transfer{Files: 1, Bytes: 3}) {
+	if order.Transfer != (staging.TransferStats{Files: 1, Bytes: 3}) {
 		t.Errorf("the transfer is %+v", order.Transfer)
 	}
 	if left, _ := filepath.Glob(c.recorded().Dir + "/data*"); len(left) != 1 {
@@ -199,14 +199,14 @@ func TestACopyNeedsRoom(t *testing.T) {
 	if err := c.build(order); err == nil || !strings.Contains(err.Error(), "Free space there") {
 		t.Errorf("without room to grow: %v", err)
 	}
-	if err := c.host.KeepCopies(t.Context(), c.guard(), nil); err != nil || exists(c.path("state/ahead")) {
+	if err := c.host.RemoveMoveCopiesExcept(t.Context(), c.guard(), nil); err != nil || exists(c.path("state/ahead")) {
 		t.Errorf("copies are left: %v", err)
 	}
 }
 
 func TestACopyIsTakenFromABuildThatHangs(t *testing.T) {
 	c := newCopyHost(t)
-	var order *CopyUpdate
+	var order *MoveCopyUpdate
 	c.interruptUpdate(func() { order = c.update() })
 	c.adopt(order, c.r.ID)
 	c.restoresWithoutTransfer()

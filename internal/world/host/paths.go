@@ -16,26 +16,26 @@ import (
 
 // PathReport describes what a host has at a list of paths.
 type PathReport struct {
-	// HasMounts reports whether the host's mount table has arrived, which is the first part of the host's answer.
-	HasMounts bool
+	// HasMountTable reports whether the host's mount table has arrived, which is the first part of the host's answer.
+	HasMountTable bool
 
 	// Paths has one entry for each requested path, in the order of the request.
 	Paths []state.LocalPath
 	// Links holds, for each path, the symbolic links that lead to it. A path has no entry if any of its links belongs
 	// to a user other than root, because a restore does not follow such a link.
 	Links map[string][]state.Link
-	// Linked lists the paths that have an entry in Links, with the modification times of their links.
-	Linked []state.LinkedPath
-	// Parents lists the parent directories of the paths that are not owned by root:root.
-	Parents []state.Parent
-	// Nested lists the mount points below the paths whose file systems can hold data. Each begins with the path as it
+	// LinkedPaths lists the paths that have an entry in Links, with the modification times of their links.
+	LinkedPaths []state.LinkedPath
+	// NonRootParents lists the parent directories of the paths that are not owned by root:root.
+	NonRootParents []state.Parent
+	// NestedMounts lists the mount points below the paths whose file systems can hold data. Each begins with the path as it
 	// was requested, without resolving symbolic links.
-	Nested []string
+	NestedMounts []string
 }
 
-// Paths returns the kind, owner, symbolic links and file system of each path. If the host does not answer for a path
+// InspectPaths returns the kind, owner, symbolic links and file system of each path. If the host does not answer for a path
 // before ctx ends, that path's Kind is empty.
-func (h *Host) Paths(ctx context.Context, paths []string) PathReport {
+func (h *Host) InspectPaths(ctx context.Context, paths []string) PathReport {
 	lines := h.outputLinesIgnoringErrors(ctx, ssh.Command{
 		Script: scripts.InspectPaths, Stdin: pathsAsInputLines(paths), Root: true,
 	})
@@ -74,7 +74,7 @@ func parsePaths(paths, lines []string) PathReport {
 		word, rest, _ := strings.Cut(line, " ")
 		if word == "mount" {
 			mounts = append(mounts, parseMount(rest))
-			r.HasMounts = true
+			r.HasMountTable = true
 			continue
 		}
 		index := word
@@ -92,7 +92,7 @@ func parsePaths(paths, lines []string) PathReport {
 			if mode, dir, _ := strings.Cut(second, " "); p.Owner == "" {
 				p.Owner, p.Mode = first, mode
 			} else if first != "0:0" {
-				r.Parents = lists.AppendNew(r.Parents, state.Parent{Path: dir, Owner: first, Mode: mode})
+				r.NonRootParents = lists.AppendNew(r.NonRootParents, state.Parent{Path: dir, Owner: first, Mode: mode})
 			}
 		case "link":
 			r.Links[p.Path] = append(links, state.Link{Path: second})
@@ -117,12 +117,12 @@ func parsePaths(paths, lines []string) PathReport {
 	for i := range r.Paths {
 		if p := &r.Paths[i]; p.Kind != "" {
 			addFileSystemInfo(p, mounts)
-			r.Nested = lists.AppendNew(r.Nested, nestedDataMounts(*p, mounts)...)
+			r.NestedMounts = lists.AppendNew(r.NestedMounts, nestedDataMounts(*p, mounts)...)
 			if links := r.Links[p.Path]; len(links) > 0 {
 				seen := lists.Map(links, func(l state.Link) state.SeenLink {
 					return state.SeenLink{Link: l, ModifiedAt: modified[l.Path]}
 				})
-				r.Linked = append(r.Linked, state.LinkedPath{Path: p.Path, Real: p.Real, Kind: p.Kind, Links: seen})
+				r.LinkedPaths = append(r.LinkedPaths, state.LinkedPath{Path: p.Path, Real: p.Real, Kind: p.Kind, Links: seen})
 			}
 		}
 	}
@@ -147,9 +147,9 @@ func nestedDataMounts(p state.LocalPath, mounts []mountEntry) (list []string) {
 	return list
 }
 
-// Sizes returns the total size in bytes of the files at each path, by path. A path that the host can't measure within
+// MeasureSizes returns the total size in bytes of the files at each path, by path. A path that the host can't measure within
 // limit has no entry.
-func (h *Host) Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64 {
+func (h *Host) MeasureSizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64 {
 	const script = `timeout -s KILL "$1" du --summarize --bytes --count-links --dereference-args --files0-from=- 2>/dev/null; true`
 	sizes := map[string]int64{}
 	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
@@ -223,7 +223,7 @@ var (
 // point, it returns the last, which hides the others.
 func mountContaining(path string, mounts []mountEntry) (on mountEntry) {
 	for _, m := range mounts {
-		contains := m.mountPoint != "" && state.Within(path, m.mountPoint)
+		contains := m.mountPoint != "" && state.IsPathWithin(path, m.mountPoint)
 		if contains && len(m.mountPoint) >= len(on.mountPoint) {
 			on = m
 		}

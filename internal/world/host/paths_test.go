@@ -63,8 +63,8 @@ target 1 elsewhere
 1 directory /home/u/elsewhere
 2 missing /mnt/nas/gone
 mount 7 1 0:7 / /mnt/nas rw - nfs4 nas:/x rw`, "\n"))
-	if !slices.Equal(r.Nested, []string{"/srv/app/disk"}) {
-		t.Errorf("nested are %q", r.Nested)
+	if !slices.Equal(r.NestedMounts, []string{"/srv/app/disk"}) {
+		t.Errorf("nested are %q", r.NestedMounts)
 	}
 	if len(r.Links) != 1 || !slices.Equal(r.Links["/srv/app"], []state.Link{{Path: "/srv", Target: "/data"}}) {
 		t.Errorf("the links are %+v", r.Links)

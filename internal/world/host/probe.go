@@ -120,7 +120,7 @@ func (h *Host) look(ctx context.Context, o ProbeOptions, root string) (Facts, er
 	if box := h.Target().Sandbox; box != nil { // it has no systemd, and ends with its engine
 		f.Host.Service.Unit, f.Host.Service.ActiveState, f.Host.Service.FileState = "docker.service", "active", "enabled"
 		f.Host.IsSandbox = true
-		f.started = startedBy{unit: f.Host.Service.Unit, process: []string{"dockerd", "--host=unix://" + box.Socket()}}
+		f.started = startedBy{unit: f.Host.Service.Unit, process: []string{"dockerd", "--host=unix://" + box.EngineSocketPath()}}
 	}
 	if len(missing) > 0 {
 		return f, h.Fail(ErrIncomplete, diag.HostIncomplete,
@@ -198,7 +198,7 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 	f.Host = state.Host{
 		MachineID: v["machine_id"], Hostname: v["hostname"], BootID: v["boot_id"],
 		System:    goSystem(v["uname"]),
-		Restic:    state.ParseRestic(v["restic"]),
+		Restic:    state.ParseResticVersion(v["restic"]),
 		ClockSkew: skew(clock, unixTime(v["clock_end"]), before, after),
 		Service:   service(v, clock),
 		SwarmDir:  swarmDir(v),

@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// maxCachedProbeAge is the age up to which the output of a host probe is reused, in a context from WithRecentProbes.
+// maxCachedProbeAge is the age up to which the output of a host probe is reused, in a context from WithCachedProbes.
 const maxCachedProbeAge = 5 * time.Second
 
 // probeOutput holds the arguments, output and times of one run of the probe script.
@@ -23,21 +23,21 @@ type probeOutput struct {
 type cachedProbesContextKey struct{}
 
 // maxCachedWorkerProbeAge is the age up to which the probe of a host without a raft log is reused, in a context from
-// WithWorkerProbes.
+// WithCachedWorkerProbes.
 const maxCachedWorkerProbeAge = 30 * time.Second
 
 type cachedWorkerProbesContextKey struct{}
 
-// WithWorkerProbes returns a context in which Probe reuses a recent result, as with WithRecentProbes, and keeps the
+// WithCachedWorkerProbes returns a context in which Probe reuses a recent result, as with WithCachedProbes, and keeps the
 // results of workers for longer. It is for a run that changes no host.
-func WithWorkerProbes(ctx context.Context) context.Context {
-	return context.WithValue(WithRecentProbes(ctx), cachedWorkerProbesContextKey{}, true)
+func WithCachedWorkerProbes(ctx context.Context) context.Context {
+	return context.WithValue(WithCachedProbes(ctx), cachedWorkerProbesContextKey{}, true)
 }
 
-// WithRecentProbes returns a context in which Probe reuses a recent result, unless a backup run has been started or
+// WithCachedProbes returns a context in which Probe reuses a recent result, unless a backup run has been started or
 // removed on the host since. It is for steps that stop no engine, whose scripts check the machine ID and the run token
 // themselves.
-func WithRecentProbes(ctx context.Context) context.Context {
+func WithCachedProbes(ctx context.Context) context.Context {
 	return context.WithValue(ctx, cachedProbesContextKey{}, true)
 }
 

@@ -10,7 +10,7 @@ import (
 
 func TestRecentProbeIsReusedOnlyWhereAllowed(t *testing.T) {
 	f := newFakeHost(t)
-	recent := WithRecentProbes(t.Context())
+	recent := WithCachedProbes(t.Context())
 	expect := func(ctx context.Context, onDisk, want string) {
 		t.Helper()
 		write(t, f.path("docker/swarm/docker-state.json"), onDisk, 0o600)
@@ -25,9 +25,9 @@ func TestRecentProbeIsReusedOnlyWhereAllowed(t *testing.T) {
 	last := f.host.lastProbe.Load()
 	last.ended = last.ended.Add(-maxCachedProbeAge)
 	last.text = strings.ReplaceAll(last.text, "has_raft=1\n", "")
-	expect(WithWorkerProbes(t.Context()), "a worker's", "not allowed")
+	expect(WithCachedWorkerProbes(t.Context()), "a worker's", "not allowed")
 	last.text = strings.Replace(last.text, "\nend=", "\nhas_raft=1\nend=", 1)
-	expect(WithWorkerProbes(t.Context()), "a manager's", "a manager's")
+	expect(WithCachedWorkerProbes(t.Context()), "a manager's", "a manager's")
 	last = f.host.lastProbe.Load()
 	last.ended = last.ended.Add(-maxCachedProbeAge)
 	expect(recent, "too old", "too old")

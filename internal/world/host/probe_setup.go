@@ -28,7 +28,7 @@ func addNetworkAndIDRanges(h *state.Host, values map[string]string) {
 			address, digits, _ := net.SplitHostPort(f[4])
 			address, _, _ = strings.Cut(address, "%")
 			number, _ := strconv.ParseUint(digits, 10, 16) // The header line yields 0.
-			if port := state.FixedPort(address, uint16(number), f[0]); port != "" {
+			if port := state.FormatFixedPort(address, uint16(number), f[0]); port != "" {
 				h.TakenPorts = append(h.TakenPorts, port)
 			}
 		}

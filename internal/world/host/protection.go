@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// RecordProtection replaces the host's record of the backup settings that were last applied for a cluster.
-func (h *Host) RecordProtection(ctx context.Context, cluster, machineID string, record state.AppliedProtection) error {
+// WriteAppliedProtection replaces the host's record of the backup settings that were last applied for a cluster.
+func (h *Host) WriteAppliedProtection(ctx context.Context, cluster, machineID string, record state.AppliedProtection) error {
 	if err := checkName("cluster", cluster); err != nil {
 		return err
 	}

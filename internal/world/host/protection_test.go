@@ -23,10 +23,10 @@ func TestProtectionIsReadBack(t *testing.T) {
 	}
 	block := state.Protection{Backup: "state", Settings: []state.ProtectionSetting{{Name: "exclude_files", Values: []string{"a\\n \"%s\" $HOME\nb=c"}}}}
 	record := state.AppliedProtection{At: time.Date(2025, 3, 10, 3, 0, 0, 0, time.UTC), Blocks: []state.Protection{block}}
-	if err := f.host.RecordProtection(t.Context(), "prod", "machine2", record); !errors.Is(err, ErrGuard) || probed() != nil {
+	if err := f.host.WriteAppliedProtection(t.Context(), "prod", "machine2", record); !errors.Is(err, ErrGuard) || probed() != nil {
 		t.Errorf("on another machine: %v", err)
 	}
-	if err := f.host.RecordProtection(t.Context(), "prod", "machine1", record); err != nil {
+	if err := f.host.WriteAppliedProtection(t.Context(), "prod", "machine1", record); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(&record, probed()); diff != "" {

@@ -8,8 +8,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// WriteRecordCopy replaces the host's copy of a cluster's state record with text, which must be a single line.
-func (h *Host) WriteRecordCopy(ctx context.Context, cluster, machineID, text string) error {
+// WriteStateRecordCopy replaces the host's copy of a cluster's state record with text, which must be a single line.
+func (h *Host) WriteStateRecordCopy(ctx context.Context, cluster, machineID, text string) error {
 	if err := checkName("cluster", cluster); err != nil {
 		return err
 	}

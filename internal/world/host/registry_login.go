@@ -54,7 +54,7 @@ func (h *Host) RegistryLogin(ctx context.Context, reference string) string {
 // from a credential helper. The function argument runs a script as that user, and returns its output.
 func readStoredRegistryLogin(reference string, runScript func(script string, args ...string) []byte) registryLogin {
 	login := registryLogin{Server: dockerHubServer}
-	if name, _ := state.SplitImage(reference); state.NamesRegistry(name) || strings.HasPrefix(name, "localhost/") {
+	if name, _ := state.SplitImage(reference); state.HasRegistryHost(name) || strings.HasPrefix(name, "localhost/") {
 		login.Server = registryHost(name)
 	}
 	var config struct {

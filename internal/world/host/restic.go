@@ -11,31 +11,31 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// ResticLink connects one run of restic on a host to its repository.
-type ResticLink struct {
+// ResticConnection connects one run of restic on a host to its repository.
+type ResticConnection struct {
 	// Password is the repository's password. If restic is to reach the storage directly, the storage's settings follow
 	// it.
 	Password string
 	// Conn carries restic's repository traffic over the command's standard input and output.
 	Conn io.ReadWriter
-	// Connections is the maximum number of concurrent requests, or 0 for restic's default.
-	Connections int
+	// MaxConnections is the maximum number of concurrent requests, or 0 for restic's default.
+	MaxConnections int
 }
 
 // attachToCommand returns c with its standard input and output connected to the repository. The command's script must
 // call the shell function restic_session.
-func (l ResticLink) attachToCommand(c ssh.Command) ssh.Command {
+func (l ResticConnection) attachToCommand(c ssh.Command) ssh.Command {
 	c.Stdin = io.MultiReader(strings.NewReader(l.Password+"\n"), l.Conn)
 	c.Stdout = l.Conn
-	if l.Connections > 0 {
-		c.Script = "restic_connections=" + strconv.Itoa(l.Connections) + "\n" + c.Script
+	if l.MaxConnections > 0 {
+		c.Script = "restic_connections=" + strconv.Itoa(l.MaxConnections) + "\n" + c.Script
 	}
 	return c
 }
 
-// ResticPassword returns the restic password that the host stores under name. If the host has none, it stores and
+// EnsureResticPassword returns the restic password that the host stores under name. If the host has none, it stores and
 // returns fresh. With an empty fresh, nothing is stored.
-func (h *Host) ResticPassword(ctx context.Context, machineID, name, fresh string) (string, error) {
+func (h *Host) EnsureResticPassword(ctx context.Context, machineID, name, fresh string) (string, error) {
 	if name == "" || strings.ContainsAny(name, "/\x00\n") {
 		return "", errors.New("host: " + name + " is not a valid password name")
 	}
@@ -49,26 +49,26 @@ func (h *Host) ResticPassword(ctx context.Context, machineID, name, fresh string
 // ResticBackup describes one run of restic backup on a host, over the files that the helper process has prepared.
 type ResticBackup struct {
 	MachineID string
-	// From is the directory in which the helper process has prepared the files and restic's arguments.
-	From string
-	// Parent is the ID of the snapshot from which restic takes unchanged files, or "" for none.
-	Parent string
-	// Lines is called with each line of restic's JSON output, and reports whether it has consumed the line.
-	Lines func(line string) bool
+	// HelperDir is the directory in which the helper process has prepared the files and restic's arguments.
+	HelperDir string
+	// ParentSnapshot is the ID of the snapshot from which restic takes unchanged files, or "" for none.
+	ParentSnapshot string
+	// HandleLine is called with each line of restic's JSON output, and reports whether it has consumed the line.
+	HandleLine func(line string) bool
 }
 
 // resticIncompleteExitStatus is restic's exit status for a snapshot that lacks files which could not be read.
 const resticIncompleteExitStatus = 3
 
-// BackUp runs restic on the host, to add a snapshot to the repository that link connects to. isIncomplete means that
+// RunResticBackup runs restic on the host, to add a snapshot to the repository that link connects to. isIncomplete means that
 // the snapshot lacks files, which restic's JSON output names.
-func (h *Host) BackUp(ctx context.Context, b ResticBackup, link ResticLink) (isIncomplete bool, _ error) {
-	program, err := h.Restic(ctx)
+func (h *Host) RunResticBackup(ctx context.Context, b ResticBackup, link ResticConnection) (isIncomplete bool, _ error) {
+	program, err := h.EnsureRestic(ctx)
 	if err != nil {
 		return false, err
 	}
-	args := []string{b.MachineID, program, h.pool.stateDir(), h.Target().Name, b.Parent, b.From}
-	command := ssh.Command{Script: scripts.ResticBackup, Args: args, Lines: b.Lines, Root: true}
+	args := []string{b.MachineID, program, h.pool.stateDir(), h.Target().Name, b.ParentSnapshot, b.HelperDir}
+	command := ssh.Command{Script: scripts.ResticBackup, Args: args, Lines: b.HandleLine, Root: true}
 	err = h.Run(ctx, link.attachToCommand(command))
 	if exit := new(ssh.ExitError); errors.As(err, &exit) && exit.Status == resticIncompleteExitStatus {
 		return true, nil
@@ -89,21 +89,21 @@ type ResticSnapshot struct {
 	ID string
 	// Folder is the top-level folder of the snapshot that holds the data, or "" if the data is at the snapshot's root.
 	Folder string
-	// Serve opens a connection to the snapshot's repository, and calls run with it.
-	Serve func(ctx context.Context, run func(context.Context, ResticLink) error) error
+	// WithConnection opens a connection to the snapshot's repository, and calls run with it.
+	WithConnection func(ctx context.Context, run func(context.Context, ResticConnection) error) error
 	// Tree lists the snapshot's files, so that the host can fetch only those that it lacks. It may be nil.
-	Tree *Tree
+	Tree *SnapshotTree
 }
 
 // restoreSnapshot runs restic on the host to unpack r.Snapshot next to the restore's target. It unpacks either the one
 // folder as the target's data, or the space-separated folders under their own names.
 func (h *Host) restoreSnapshot(ctx context.Context, r DataRestore, attempt, folder, folders string) error {
-	program, err := h.Restic(ctx)
+	program, err := h.EnsureRestic(ctx)
 	if err != nil {
 		return err
 	}
 	r.helper = h.presentHelper(ctx)
-	return r.Snapshot.Serve(ctx, func(ctx context.Context, link ResticLink) error {
+	return r.Snapshot.WithConnection(ctx, func(ctx context.Context, link ResticConnection) error {
 		c := link.attachToCommand(h.restoreCommand(r, "unpack", attempt, program, r.Snapshot.ID, folder, folders))
 		c.IsBulk = true
 		return h.refused(h.Run(ctx, c))

@@ -39,11 +39,11 @@ func newDirectHost(t *testing.T) resticHost {
 }
 
 // directStream stores what a script writes in the helper's place.
-func (r resticHost) directStream(ctx context.Context, script string) (restic.Added, error) {
+func (r resticHost) directStream(ctx context.Context, script string) (restic.AddedData, error) {
 	write(r.t, r.path("helper"), "#!/bin/sh\n"+script, 0o700)
-	s := ResticStream{MachineID: "machine1", Helper: r.path("helper"), Order: []byte("the order"), File: restic.StreamName}
-	return r.repo.Direct(ctx, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		return r.host.BackUpStream(ctx, s, ResticLink{Password: password, Conn: conn})
+	s := ResticStream{MachineID: "machine1", HelperPath: r.path("helper"), HelperRequest: []byte("the order"), FileName: restic.StreamFileName}
+	return r.repo.RunDirectBackup(ctx, func(ctx context.Context, password string, conn io.ReadWriter) error {
+		return r.host.BackUpStream(ctx, s, ResticConnection{Password: password, Conn: conn})
 	})
 }
 
@@ -69,7 +69,7 @@ func TestAKilledDirectRunLeavesNothingInTheWay(t *testing.T) {
 	if err != nil || len(added.Snapshots) != 1 || added.Bytes == 0 || len(locks()) > 0 {
 		t.Fatalf("%+v, with the locks %q: %v", added, locks(), err)
 	}
-	in := r.repo.Archive(t.Context(), added.Snapshots[0], "", true, nil)
+	in := r.repo.OpenAsTar(t.Context(), added.Snapshots[0], "", true, nil)
 	defer func() { _ = in.Close() }()
 	if got, err := io.ReadAll(in); string(got) != "the order\n" {
 		t.Errorf("the helper has got %q: %v", got, err)

@@ -38,7 +38,7 @@ func findLocalRestic(name string) localRestic {
 	if err != nil {
 		return localRestic{}
 	}
-	found := localRestic{Restic: state.ParseRestic(string(out)), binary: &helperFile{path: path}}
+	found := localRestic{Restic: state.ParseResticVersion(string(out)), binary: &helperFile{path: path}}
 	if binary, err := elf.Open(path); err != nil {
 		found.System = ""
 	} else {
@@ -50,10 +50,10 @@ func findLocalRestic(name string) localRestic {
 // LocalRestic returns the version and platform of the restic binary on this machine. The binary is run only once.
 func (p *Pool) LocalRestic() state.Restic { return p.localRestic().Restic }
 
-// Restic returns the path of a usable restic binary on the host. If the host's own is missing or unusable, it uploads
+// EnsureRestic returns the path of a usable restic binary on the host. If the host's own is missing or unusable, it uploads
 // this machine's, unless that copy is already there. If neither works, the error is a diagnostic with the code
 // ResticMissing.
-func (h *Host) Restic(ctx context.Context) (string, error) {
+func (h *Host) EnsureRestic(ctx context.Context) (string, error) {
 	release, err := ssh.Acquire(ctx, h.uploadLock)
 	if err != nil {
 		return "", err
@@ -71,20 +71,20 @@ func (h *Host) findOrUploadRestic(ctx context.Context) (string, error) {
 		return "", err
 	}
 	seen := state.Host{
-		Name: h.Target().Name, System: goSystem(facts["uname"]), Restic: state.ParseRestic(facts["restic"]),
+		Name: h.Target().Name, System: goSystem(facts["uname"]), Restic: state.ParseResticVersion(facts["restic"]),
 	}
 	if seen.Restic.IsUsable() {
 		return facts["restic_path"], nil
 	}
 	local := h.pool.localRestic()
 	if lack := local.LackOn(&seen); lack.Exists() {
-		return "", ResticError(lack)
+		return "", MissingResticError(lack)
 	}
 	path, err := h.ensureProgram(ctx, local.binary, resticProgram)
 	var helperErr *HelperError
 	if errors.As(err, &helperErr) {
-		return "", ResticError(state.ResticLack{
-			Node: seen.Name, Remedy: state.InstallRestic(seen.Name),
+		return "", MissingResticError(state.ResticLack{
+			Node: seen.Name, Remedy: state.InstallResticRemedy(seen.Name),
 			Reason: fmt.Sprintf("%s has no usable restic, and this machine's restic can't be used instead: %s",
 				seen.Name, helperErr.diagnostic().Detail),
 		})
@@ -92,8 +92,8 @@ func (h *Host) findOrUploadRestic(ctx context.Context) (string, error) {
 	return path, err
 }
 
-// ResticError returns the diagnostic for a node that has no usable restic, with the code ResticMissing.
-func ResticError(lack state.ResticLack) error {
+// MissingResticError returns the diagnostic for a node that has no usable restic, with the code ResticMissing.
+func MissingResticError(lack state.ResticLack) error {
 	row, _ := diag.Lookup(diag.ResticMissing)
 	return diag.Diagnostic{
 		Severity: diag.Error, Code: diag.ResticMissing, Node: lack.Node, Summary: row.Title,

@@ -25,7 +25,7 @@ func (f *fakeHost) withRestic(version string) {
 func TestAHostKeepsItsOwnRestic(t *testing.T) {
 	f := newFakeHost(t)
 	f.withRestic("0.19.0")
-	if path, err := f.host.Restic(t.Context()); err != nil || path != f.path("bin/its-restic") {
+	if path, err := f.host.EnsureRestic(t.Context()); err != nil || path != f.path("bin/its-restic") {
 		t.Errorf("got %q, %v", path, err)
 	}
 	facts, err := f.host.Probe(t.Context(), ProbeOptions{DataRoot: f.path("docker")})
@@ -37,12 +37,12 @@ func TestAHostKeepsItsOwnRestic(t *testing.T) {
 func TestAHostWithAnOldResticGetsOurs(t *testing.T) {
 	f := newFakeHost(t)
 	f.withRestic("0.12.1")
-	path, err := f.host.Restic(t.Context())
+	path, err := f.host.EnsureRestic(t.Context())
 	if err != nil || !strings.HasPrefix(path, f.path("state/restic-")) {
 		t.Fatalf("got %q, %v", path, err)
 	}
 	out, err := exec.CommandContext(t.Context(), path, "version").Output()
-	if got := state.ParseRestic(string(out)); err != nil || got != f.host.pool.LocalRestic() {
+	if got := state.ParseResticVersion(string(out)); err != nil || got != f.host.pool.LocalRestic() {
 		t.Errorf("the copy says %q, %v", out, err)
 	}
 }
@@ -70,7 +70,7 @@ func TestAHostThatCanHaveNoRestic(t *testing.T) {
 			f.withRestic("")
 			f.host.pool.localRestic = sync.OnceValue(func() localRestic { return c.prepare(f) })
 			f.host.pool.localRestic()
-			_, err := f.host.Restic(t.Context())
+			_, err := f.host.EnsureRestic(t.Context())
 			var d diag.Diagnostic
 			if !errors.As(err, &d) || d.Code != diag.ResticMissing || !strings.Contains(d.Detail+d.Remedy, c.want) {
 				t.Errorf("got %v, want %s with %q", err, diag.ResticMissing, c.want)

@@ -13,38 +13,38 @@ import (
 // backs up on the same host.
 type ResticStream struct {
 	MachineID string
-	// Helper is the path of the helper binary on the host, as EnsureHelper returns it.
-	Helper string
-	// Order is the request for "host-helper stream": one line for its standard input.
-	Order []byte
-	// File is the file name that the stream gets in the snapshot.
-	File string
-	// Lines is called with each line from the helper and of restic's JSON output, and reports whether it has consumed
+	// HelperPath is the path of the helper binary on the host, as EnsureHelper returns it.
+	HelperPath string
+	// HelperRequest is the request for "host-helper stream": one line for its standard input.
+	HelperRequest []byte
+	// FileName is the file name that the stream gets in the snapshot.
+	FileName string
+	// HandleLine is called with each line from the helper and of restic's JSON output, and reports whether it has consumed
 	// the line.
-	Lines func(line string) bool
+	HandleLine func(line string) bool
 }
 
 // BackUpStream adds a snapshot of a stream to the repository that link connects to. The snapshot is added even if the
 // stream fails, so the caller has to check the helper's last line.
-func (h *Host) BackUpStream(ctx context.Context, s ResticStream, link ResticLink) error {
-	program, err := h.Restic(ctx)
+func (h *Host) BackUpStream(ctx context.Context, s ResticStream, link ResticConnection) error {
+	program, err := h.EnsureRestic(ctx)
 	if err != nil {
 		return err
 	}
 	link.Conn = struct {
 		io.Reader
 		io.Writer
-	}{io.MultiReader(bytes.NewReader(append(s.Order, '\n')), link.Conn), link.Conn}
-	args := []string{s.MachineID, program, h.pool.stateDir(), h.Target().Name, s.Helper, s.File}
+	}{io.MultiReader(bytes.NewReader(append(s.HelperRequest, '\n')), link.Conn), link.Conn}
+	args := []string{s.MachineID, program, h.pool.stateDir(), h.Target().Name, s.HelperPath, s.FileName}
 	command := link.attachToCommand(ssh.Command{
-		Script: scripts.ResticBackupStream, Args: args, Lines: s.Lines, Root: true,
+		Script: scripts.ResticBackupStream, Args: args, Lines: s.HandleLine, Root: true,
 	})
 	return h.refused(h.Run(ctx, command))
 }
 
-// NewOwnPool returns a pool for a helper process. It contains only the local host, under the name node, whose engine
+// NewLocalPool returns a pool for a helper process. It contains only the local host, under the name node, whose engine
 // listens on socket.
-func NewOwnPool(node, socket string) (*Pool, error) {
+func NewLocalPool(node, socket string) (*Pool, error) {
 	p, err := NewPool([]ssh.Target{{Name: node, Local: true}}, Options{isLocalOnly: true})
 	if err == nil {
 		p.hosts[node].cachedEngineSocket.Store(&engineSocket{path: socket})

@@ -39,8 +39,8 @@ func newResticHost(t *testing.T) resticHost {
 const testFolder = "volume-test"
 
 // backUp lays a source out as the helper does, and has restic read it.
-func (r resticHost) backUp(source DataSource, parent string) (added restic.Added, report restic.Report, isIncomplete bool, err error) {
-	place, err := FindOwnPlace(r.t.Context(), source, r.path("mounts"))
+func (r resticHost) backUp(source DataSource, parent string) (added restic.AddedData, report restic.BackupReport, isIncomplete bool, err error) {
+	place, err := ResolveLocalSource(r.t.Context(), source, r.path("mounts"))
 	if err != nil {
 		return added, report, false, err
 	}
@@ -49,14 +49,14 @@ func (r resticHost) backUp(source DataSource, parent string) (added restic.Added
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	added, err = r.repo.Serve(r.t.Context(), restic.Access{MayAdd: true, Snapshots: []string{parent}}, func(ctx context.Context, password string, conn io.ReadWriter) (err error) {
-		isIncomplete, err = r.host.BackUp(ctx, ResticBackup{From: dir, MachineID: "machine1", Parent: parent, Lines: report.Line}, ResticLink{Password: password, Conn: conn})
+	added, err = r.repo.Serve(r.t.Context(), restic.Access{MayAdd: true, VisibleSnapshots: []string{parent}}, func(ctx context.Context, password string, conn io.ReadWriter) (err error) {
+		isIncomplete, err = r.host.RunResticBackup(ctx, ResticBackup{HelperDir: dir, MachineID: "machine1", ParentSnapshot: parent, HandleLine: report.ParseLine}, ResticConnection{Password: password, Conn: conn})
 		return err
 	})
 	return added, report, isIncomplete, err
 }
 
-func (r resticHost) mustBackUp(source DataSource, parent string) (restic.Added, restic.Report) {
+func (r resticHost) mustBackUp(source DataSource, parent string) (restic.AddedData, restic.BackupReport) {
 	r.t.Helper()
 	added, report, isIncomplete, err := r.backUp(source, parent)
 	if err != nil || len(added.Snapshots) != 1 || isIncomplete {
@@ -66,9 +66,9 @@ func (r resticHost) mustBackUp(source DataSource, parent string) (restic.Added, 
 }
 
 func (r resticHost) restoreSnapshot(id string) error {
-	r.r.Snapshot = &ResticSnapshot{ID: id, Folder: testFolder, Serve: func(ctx context.Context, run func(context.Context, ResticLink) error) error {
-		_, err := r.repo.Serve(ctx, restic.Access{Snapshots: []string{id}}, func(ctx context.Context, password string, conn io.ReadWriter) error {
-			return run(ctx, ResticLink{Password: password, Conn: conn})
+	r.r.Snapshot = &ResticSnapshot{ID: id, Folder: testFolder, WithConnection: func(ctx context.Context, run func(context.Context, ResticConnection) error) error {
+		_, err := r.repo.Serve(ctx, restic.Access{VisibleSnapshots: []string{id}}, func(ctx context.Context, password string, conn io.ReadWriter) error {
+			return run(ctx, ResticConnection{Password: password, Conn: conn})
 		})
 		return err
 	}}
@@ -78,7 +78,7 @@ func (r resticHost) restoreSnapshot(id string) error {
 
 func (r resticHost) names(id string) (names []string) {
 	r.t.Helper()
-	in := r.repo.Archive(r.t.Context(), id, testFolder, false, nil)
+	in := r.repo.OpenAsTar(r.t.Context(), id, testFolder, false, nil)
 	defer func() { _ = in.Close() }()
 	dir := r.t.TempDir()
 	if _, err := archive.ExtractTar(in, filepath.Join(dir, "out")); err != nil {
@@ -97,7 +97,7 @@ func TestResticRestoresATreeAsItWas(t *testing.T) {
 	r := newResticHost(t)
 	write(t, r.path("from/large"), string(storetest.Content(1, 3<<20)), 0o600)
 	first, report := r.mustBackUp(DataSource{Path: r.path("from")}, "")
-	if report.Content < 19<<20 || first.Bytes < 3<<20 {
+	if report.ContentBytes < 19<<20 || first.Bytes < 3<<20 {
 		t.Errorf("%+v, %+v", report, first)
 	}
 	write(t, r.path("from/new"), "new", 0o600)
@@ -105,7 +105,7 @@ func TestResticRestoresATreeAsItWas(t *testing.T) {
 	if second.Bytes > 20_000 {
 		t.Errorf("one small file has added %d bytes", second.Bytes)
 	}
-	if err := errors.Join(r.repo.Check(t.Context(), second.Snapshots[0]), r.restoreSnapshot(second.Snapshots[0])); err != nil {
+	if err := errors.Join(r.repo.CheckSnapshotStructure(t.Context(), second.Snapshots[0]), r.restoreSnapshot(second.Snapshots[0])); err != nil {
 		t.Fatal(err)
 	}
 	r.holds(".hidden", "base/1", "base/2", "large", "link", "new", "sparse")
@@ -180,7 +180,7 @@ func TestADamagedSnapshotReplacesNothing(t *testing.T) {
 	if err := os.Remove(largest); err != nil {
 		t.Fatal(err)
 	}
-	for _, err := range []error{r.repo.Check(t.Context(), added.Snapshots[0]), r.restoreSnapshot(added.Snapshots[0])} {
+	for _, err := range []error{r.repo.CheckSnapshotStructure(t.Context(), added.Snapshots[0]), r.restoreSnapshot(added.Snapshots[0])} {
 		if !errors.Is(err, restic.ErrDamaged) {
 			t.Errorf("without a pack: %v", err)
 		}
@@ -191,7 +191,7 @@ func TestADamagedSnapshotReplacesNothing(t *testing.T) {
 func TestAHostKeepsItsFirstPassword(t *testing.T) {
 	f := newFakeHost(t)
 	for _, step := range []struct{ fresh, want string }{{"", ""}, {"first", "first"}, {"second", "first"}, {"", "first"}} {
-		if got, err := f.host.ResticPassword(t.Context(), "machine1", "volume-a.1", step.fresh); got != step.want || err != nil {
+		if got, err := f.host.EnsureResticPassword(t.Context(), "machine1", "volume-a.1", step.fresh); got != step.want || err != nil {
 			t.Errorf("offered %q, it keeps %q: %v", step.fresh, got, err)
 		}
 	}

@@ -21,45 +21,45 @@ type FilesRestore struct {
 	Guard
 	// ID identifies the record that the host keeps of the restore.
 	ID string
-	// Place is the directory into which the files are restored.
-	Place string
+	// TargetDir is the directory into which the files are restored.
+	TargetDir string
 	// Mounted is set for a volume that is mounted on the directory only while a container uses it.
 	Mounted MountedVolume
 	// Paths are the files to restore, relative to the target directory.
 	Paths []string
 	Bytes int64
-	// Write writes a tar archive of the files and their parent directories. If it returns an error, nothing of the
+	// WriteArchive writes a tar archive of the files and their parent directories. If it returns an error, nothing of the
 	// archive is used.
-	Write func(io.Writer) error
-	// Replacing is called after all files are unpacked, and before any is moved into the target directory. If it
+	WriteArchive func(io.Writer) error
+	// BeforeReplace is called after all files are unpacked, and before any is moved into the target directory. If it
 	// returns an error, the restore ends with nothing moved.
-	Replacing func() error
+	BeforeReplace func() error
 }
 
-// FilesRestored is the result of a restore of individual files, whether it has succeeded or failed.
-type FilesRestored = putback.Answer
+// FilesRestoreResult is the result of a restore of individual files, whether it has succeeded or failed.
+type FilesRestoreResult = putback.Answer
 
 // RestoreFiles unpacks individual files next to their target directory, and then moves them into it. It is safe to
 // repeat.
-func (h *Host) RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestored, error) {
+func (h *Host) RestoreFiles(ctx context.Context, r FilesRestore) (FilesRestoreResult, error) {
 	err := errors.Join(checkName("restore ID", r.ID), checkName("cluster", r.Cluster), checkToken(r.Token))
 	if err != nil {
-		return FilesRestored{}, err
+		return FilesRestoreResult{}, err
 	}
 	q := putback.Request{
 		Act: putback.Begin, Dir: h.pool.stateDir(), ID: r.ID, Cluster: r.Cluster, Attempt: rand.Text()[:8],
-		Place: r.Place, Volume: r.Mounted.Name, Witness: r.Mounted.Witness, Paths: r.Paths, Bytes: r.Bytes,
+		Place: r.TargetDir, Volume: r.Mounted.Name, Witness: r.Mounted.Witness, Paths: r.Paths, Bytes: r.Bytes,
 	}
 	begun, err := h.sendFilesRestoreRequest(ctx, r.Guard, q)
 	if err != nil {
 		return begun, err
 	}
 	if err = h.unpackFiles(ctx, r, begun.Stage); err == nil {
-		err = r.Replacing()
+		err = r.BeforeReplace()
 	}
 	q.Act = putback.Finish
 	if err != nil {
-		q.Act = putback.Drop
+		q.Act = putback.DiscardStagedFiles
 	}
 	done, endErr := h.sendFilesRestoreRequest(ctx, r.Guard, q)
 	return done, cmp.Or(err, endErr)
@@ -69,7 +69,7 @@ func (h *Host) unpackFiles(ctx context.Context, r FilesRestore, stage string) er
 	archive, w := io.Pipe()
 	written := make(chan error, 1)
 	go func() {
-		err := r.Write(w)
+		err := r.WriteArchive(w)
 		_ = w.CloseWithError(err)
 		written <- err
 	}()

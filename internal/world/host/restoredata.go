@@ -227,7 +227,7 @@ func (h *Host) sendsCompressed(ctx context.Context, r DataRestore, archive io.Re
 
 // unpackData sends the archive. Only when all of it was read may it be taken for whole.
 func (h *Host) unpackData(ctx context.Context, r DataRestore, attempt string, open func(context.Context) (io.ReadCloser, error)) error {
-	if r.Snapshot != nil && r.Snapshot.Serve != nil {
+	if r.Snapshot != nil && r.Snapshot.WithConnection != nil {
 		return h.restoreSnapshot(ctx, r, attempt, r.Snapshot.Folder, "")
 	}
 	archive, err := open(ctx)

@@ -22,9 +22,9 @@ import (
 // maxConcurrentUnpacks is the number of archives and snapshots that one host unpacks concurrently.
 const maxConcurrentUnpacks = 3
 
-// Unpacking is a data restore together with the function that opens its archive. Open is not called for a restore that
+// RestoreWithArchive is a data restore together with the function that opens its archive. Open is not called for a restore that
 // is served from a restic snapshot.
-type Unpacking struct {
+type RestoreWithArchive struct {
 	DataRestore
 	Open func(context.Context) (io.ReadCloser, error)
 }
@@ -40,21 +40,21 @@ func (r DataRestore) fillTarget() fill.Place {
 	return p
 }
 
-// Begun is a batch of restores into empty targets that the host has begun and recorded.
-type Begun struct {
-	restoresByID map[string]Unpacking
+// RestoreBatch is a batch of restores into empty targets that the host has begun and recorded.
+type RestoreBatch struct {
+	restoresByID map[string]RestoreWithArchive
 	attemptID    string
 	targets      []fill.Place
 }
 
 // IDs returns the IDs of the restores in the batch.
-func (b Begun) IDs() []string { return restoreIDs(b.targets) }
+func (b RestoreBatch) IDs() []string { return restoreIDs(b.targets) }
 
-// BeginTogether begins, as one batch, those of the restores whose targets are empty. It skips the others: RestoreData
+// BeginRestoreBatch begins, as one batch, those of the restores whose targets are empty. It skips the others: RestoreData
 // has to restore them one by one, or report why it can't.
-func (h *Host) BeginTogether(ctx context.Context, all []Unpacking) (b Begun, err error) {
-	b = Begun{restoresByID: map[string]Unpacking{}, attemptID: rand.Text()}
-	q := fill.Request{Act: fill.Begin, Attempt: b.attemptID}
+func (h *Host) BeginRestoreBatch(ctx context.Context, all []RestoreWithArchive) (b RestoreBatch, err error) {
+	b = RestoreBatch{restoresByID: map[string]RestoreWithArchive{}, attemptID: rand.Text()}
+	q := fill.Request{Act: fill.BeginRestores, Attempt: b.attemptID}
 	for _, u := range all {
 		if u.validate() == nil {
 			b.restoresByID[u.ID] = u
@@ -67,14 +67,14 @@ func (h *Host) BeginTogether(ctx context.Context, all []Unpacking) (b Begun, err
 	return b, err
 }
 
-// UnpackTogether unpacks the data of a batch of restores next to their targets. Restores from the same snapshot to the
+// UnpackRestoreBatch unpacks the data of a batch of restores next to their targets. Restores from the same snapshot to the
 // same disk share one run of restic. It returns the IDs of the restores whose data is unpacked.
-func (h *Host) UnpackTogether(ctx context.Context, b Begun) ([]string, error) {
+func (h *Host) UnpackRestoreBatch(ctx context.Context, b RestoreBatch) ([]string, error) {
 	if len(b.targets) == 0 {
 		return nil, nil
 	}
 	begun := b.targets
-	q := fill.Request{Act: fill.Lay, Attempt: b.attemptID, Places: begun}
+	q := fill.Request{Act: fill.MoveUnpackedNextToTargets, Attempt: b.attemptID, Places: begun}
 	firsts := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == p.ID })
 	sizes := map[string]int64{} // The key is the ID of the first target in a group that is unpacked together.
 	for _, p := range begun {
@@ -95,7 +95,7 @@ func (h *Host) UnpackTogether(ctx context.Context, b Begun) ([]string, error) {
 }
 
 // unpackGroup unpacks the data for a group of restore targets into one staging directory next to the first target.
-func (h *Host) unpackGroup(ctx context.Context, first Unpacking, attempt string, staged []fill.Place) error {
+func (h *Host) unpackGroup(ctx context.Context, first RestoreWithArchive, attempt string, staged []fill.Place) error {
 	if staged[0].Folder == "" {
 		return h.unpackData(ctx, first.DataRestore, attempt, first.Open)
 	}
@@ -103,11 +103,11 @@ func (h *Host) unpackGroup(ctx context.Context, first Unpacking, attempt string,
 	return h.restoreSnapshot(ctx, first.DataRestore, attempt, "", strings.Join(folders, " "))
 }
 
-// FillTogether moves the data that UnpackTogether has unpacked into the targets that are still empty, and returns the
+// FinishRestoreBatch moves the data that UnpackRestoreBatch has unpacked into the targets that are still empty, and returns the
 // IDs of those restores. The caller must hold the host's lock through Guarded, and must have checked that no target is
 // in use.
-func (h *Host) FillTogether(ctx context.Context, all []DataRestore) ([]string, error) {
-	q := fill.Request{Act: fill.Fill, Places: lists.Map(all, DataRestore.fillTarget)}
+func (h *Host) FinishRestoreBatch(ctx context.Context, all []DataRestore) ([]string, error) {
+	q := fill.Request{Act: fill.FillEmptyTargets, Places: lists.Map(all, DataRestore.fillTarget)}
 	filled, err := h.sendFillRequest(ctx, all[0], q)
 	return restoreIDs(filled), err
 }
@@ -143,7 +143,7 @@ func (h *Host) fillHelperCommand(ctx context.Context, g Guard, q fill.Request) (
 	helper, err := h.EnsureHelper(ctx)
 	q.Dir, q.Cluster = h.pool.stateDir(), g.Cluster
 	request, _ := json.Marshal(q) // Strings and numbers always marshal.
-	locks := q.Act != fill.Fill && q.Act != fill.BuildCopy
+	locks := q.Act != fill.FillEmptyTargets && q.Act != fill.BuildCopy
 	return ssh.Command{
 		Script: scripts.RunFillHelper, Stdin: bytes.NewReader(request), Root: true,
 		Args: []string{q.Dir, g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, helper, boolDigit(locks)},

@@ -23,24 +23,24 @@ func newEmptyHost(t *testing.T) *dataHost {
 	return d
 }
 
-func unpackingOf(r DataRestore, archive io.Reader) Unpacking {
-	return Unpacking{DataRestore: r, Open: func(context.Context) (io.ReadCloser, error) { return io.NopCloser(archive), nil }}
+func unpackingOf(r DataRestore, archive io.Reader) RestoreWithArchive {
+	return RestoreWithArchive{DataRestore: r, Open: func(context.Context) (io.ReadCloser, error) { return io.NopCloser(archive), nil }}
 }
 
-func (d *dataHost) unpackTogether(want []string, all ...Unpacking) {
+func (d *dataHost) unpackTogether(want []string, all ...RestoreWithArchive) {
 	d.t.Helper()
-	begun, err := d.host.BeginTogether(d.t.Context(), all)
+	begun, err := d.host.BeginRestoreBatch(d.t.Context(), all)
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	if laid, err := d.host.UnpackTogether(d.t.Context(), begun); err != nil || !slices.Equal(laid, want) {
+	if laid, err := d.host.UnpackRestoreBatch(d.t.Context(), begun); err != nil || !slices.Equal(laid, want) {
 		d.t.Fatalf("unpacked are %q, want %q: %v", laid, want, err)
 	}
 }
 
 func (d *dataHost) fillTogether(want ...string) {
 	d.t.Helper()
-	if filled, err := d.host.FillTogether(d.t.Context(), []DataRestore{d.r}); err != nil || !slices.Equal(filled, want) {
+	if filled, err := d.host.FinishRestoreBatch(d.t.Context(), []DataRestore{d.r}); err != nil || !slices.Equal(filled, want) {
 		d.t.Fatalf("filled are %q, want %q: %v", filled, want, err)
 	}
 }
@@ -110,7 +110,7 @@ func TestTogetherKeepsDataThatCameMeanwhile(t *testing.T) {
 func TestTogetherRefusesAnotherMachine(t *testing.T) {
 	d := newEmptyHost(t)
 	d.r.MachineID = "machine2"
-	if begun, err := d.host.BeginTogether(t.Context(), []Unpacking{unpackingOf(d.r, d.whole())}); !errors.Is(err, ErrGuard) || len(begun.IDs()) > 0 {
+	if begun, err := d.host.BeginRestoreBatch(t.Context(), []RestoreWithArchive{unpackingOf(d.r, d.whole())}); !errors.Is(err, ErrGuard) || len(begun.IDs()) > 0 {
 		t.Errorf("begun are %q: %v", begun.IDs(), err)
 	}
 }

@@ -38,10 +38,10 @@ func (l backupExclusions) matcher(target string) exclusionMatcher {
 	patterns := lists.Map(l.Exclude, posixClassExpander.Replace)
 	for _, dir := range l.Apart {
 		if relative, isInside := strings.CutPrefix(dir, target+"/"); isInside {
-			patterns = append(patterns, "/"+LiteralPattern(relative))
+			patterns = append(patterns, "/"+EscapeGlob(relative))
 		}
 	}
-	return exclusionMatcher{patterns, OwnPlace{Exclude: patterns}.Source().IsExcluded}
+	return exclusionMatcher{patterns, LocalSource{Exclude: patterns}.ChangeDetectionSource().IsExcluded}
 }
 
 // exclusionMatcher implements staging.Exclusion with the same pattern matching that a backup uses.
@@ -52,7 +52,7 @@ type exclusionMatcher struct {
 
 func (e exclusionMatcher) Matches(name string) bool { return e.matches(name) }
 func (e exclusionMatcher) MayMatchBelow(dir string) bool {
-	return len(PatternsBelow(e.patterns, dir)) > 0 || e.matches(dir)
+	return len(ExcludePatternsForSubdirectory(e.patterns, dir)) > 0 || e.matches(dir)
 }
 
 // runExcludedSubcommand implements "host-helper excluded prepare|keep|find EXCLUSIONS TARGET OTHER", which preserves a
@@ -67,9 +67,9 @@ func runExcludedSubcommand(args []string, stdout io.Writer) error {
 	target, other := args[2], args[3]
 	switch args[0] {
 	case "prepare":
-		return staging.WithSwap(target, other, l.matcher(target), (*staging.Swap).Prepare)
+		return staging.WithSwap(target, other, l.matcher(target), (*staging.Swap).PrepareCarryOver)
 	case "keep":
-		return staging.WithSwap(other, target, l.matcher(target), (*staging.Swap).Keep)
+		return staging.WithSwap(other, target, l.matcher(target), (*staging.Swap).CarryOverExcluded)
 	}
 	return staging.WithSwap(other, target, l.matcher(target), func(s *staging.Swap) error {
 		first, err := s.FirstExcluded()
@@ -103,10 +103,10 @@ func (h *Host) withExclusions(ctx context.Context, r DataRestore) (_ DataRestore
 	return r, nil
 }
 
-// ExcludedFileIn searches aside, a directory of former data that a restore has set aside from the given target, for a
+// FindExcludedFile searches aside, a directory of former data that a restore has set aside from the given target, for a
 // file that patterns exclude from backups. It returns the name of one such file, or "" if there is none. The working
 // files of databases don't count.
-func (h *Host) ExcludedFileIn(ctx context.Context, aside, target string, patterns []string) (name string, _ error) {
+func (h *Host) FindExcludedFile(ctx context.Context, aside, target string, patterns []string) (name string, _ error) {
 	if len(patterns) == 0 {
 		return "", nil
 	}

@@ -76,7 +76,7 @@ func TestAnExcludedFileWithoutADirectoryIsRefused(t *testing.T) {
 }
 
 func TestPatternsBelow(t *testing.T) {
-	got := PatternsBelow([]string{"*.log", "/media", "apps/*/cache/", "/apps/blog/x", "/apps/[!b]hop/a/b"}, "apps/shop")
+	got := ExcludePatternsForSubdirectory([]string{"*.log", "/media", "apps/*/cache/", "/apps/blog/x", "/apps/[!b]hop/a/b"}, "apps/shop")
 	if !slices.Equal(got, []string{"*.log", "/cache", "/a/b"}) {
 		t.Errorf("%q", got)
 	}

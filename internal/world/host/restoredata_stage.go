@@ -11,14 +11,14 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// Tree gives the helper process access to a snapshot's individual files, so that it restores only those that the host
+// SnapshotTree gives the helper process access to a snapshot's individual files, so that it restores only those that the host
 // lacks.
-type Tree struct {
+type SnapshotTree struct {
 	Source staging.Source
-	// Copies makes the helper copy unchanged files instead of hard-linking them. The former data that is set aside then
+	// ForbidsHardLinks makes the helper copy unchanged files instead of hard-linking them. The former data that is set aside then
 	// stays complete, but takes more disk space.
-	Copies   bool
-	Progress func(bytes int64)
+	ForbidsHardLinks bool
+	Progress         func(bytes int64)
 }
 
 // canRestoreFileByFile reports whether the helper process can build the restore's directory file by file. It uploads
@@ -43,9 +43,9 @@ func (h *Host) restoreFileByFile(ctx context.Context, r DataRestore, attempt str
 	tree := r.Snapshot.Tree
 	q := staging.Request{
 		Folder: r.Snapshot.Folder, Version: r.Snapshot.ID + "/" + r.Snapshot.Folder,
-		Copies: tree.Copies, IsLast: !r.OnlyStage,
+		Copies: tree.ForbidsHardLinks, IsLast: !r.OnlyStage,
 	}
-	command := h.restoreCommand(r, "build", attempt, helper, boolDigit(!tree.Copies), boolDigit(r.OnlyStage))
+	command := h.restoreCommand(r, "build", attempt, helper, boolDigit(!tree.ForbidsHardLinks), boolDigit(r.OnlyStage))
 	_, err = h.runStagingBuild(ctx, command, q, tree)
 	return err
 }
@@ -53,8 +53,8 @@ func (h *Host) restoreFileByFile(ctx context.Context, r DataRestore, attempt str
 // runStagingBuild runs the command c, which starts the helper process, and has the helper build tree as q requests. The
 // request follows any input that c already has. runStagingBuild returns how many files and bytes were written.
 func (h *Host) runStagingBuild(
-	ctx context.Context, c ssh.Command, q staging.Request, tree *Tree,
-) (staging.Transfer, error) {
+	ctx context.Context, c ssh.Command, q staging.Request, tree *SnapshotTree,
+) (staging.TransferStats, error) {
 	stdin, requests := io.Pipe()
 	answers, stdout := io.Pipe()
 	c.Stdin = io.MultiReader(cmp.Or(c.Stdin, io.MultiReader()), stdin)
@@ -67,9 +67,9 @@ func (h *Host) runStagingBuild(
 	transfer, err := staging.Build(ctx, q, tree.Source, answers, requests, tree.Progress)
 	_ = requests.Close()
 	switch failure := <-ended; {
-	case err == nil || errors.Is(err, staging.ErrEnded):
+	case err == nil || errors.Is(err, staging.ErrHelperExited):
 		err = cmp.Or(failure, err)
-	case errors.As(err, new(*staging.NoRoomError)):
+	case errors.As(err, new(*staging.NoSpaceError)):
 		err = h.Fail(ErrNoRoom, diag.NoRoom, err.Error(), h.freeSpaceAdvice(ctx))
 	}
 	return transfer, err

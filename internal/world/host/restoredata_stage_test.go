@@ -55,17 +55,17 @@ func newStageHost(t *testing.T) *stageHost {
 	same, _ := os.Stat(s.path("from/a/same"))
 	s.must(errors.Join(syscall.Mkfifo(s.path("from/pipe"), 0o640), os.Mkdir(s.path("from/empty"), 0o750), os.Chtimes(s.path("from/a/twin"), same.ModTime(), same.ModTime())))
 	added, err := s.repo.Serve(t.Context(), restic.Access{MayAdd: true}, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		_, err := s.host.BackUp(ctx, ResticBackup{MachineID: "machine1", From: s.dir}, ResticLink{Password: password, Conn: conn})
+		_, err := s.host.RunResticBackup(ctx, ResticBackup{MachineID: "machine1", HelperDir: s.dir}, ResticConnection{Password: password, Conn: conn})
 		return err
 	})
 	s.must(err)
 	s.Tree, err = s.repo.Tree(t.Context(), added.Snapshots[0], "volume-pg")
 	s.must(err)
 	s.r.ID, s.r.Fill, s.r.Bytes = "r0.volume.pg", false, largeFile
-	s.r.Snapshot = &ResticSnapshot{ID: added.Snapshots[0], Folder: "volume-pg", Tree: &Tree{Source: s, Progress: func(int64) {}},
-		Serve: func(ctx context.Context, run func(context.Context, ResticLink) error) error {
-			_, err := s.repo.Serve(ctx, restic.Access{Snapshots: added.Snapshots}, func(ctx context.Context, password string, conn io.ReadWriter) error {
-				return run(ctx, ResticLink{Password: password, Conn: conn})
+	s.r.Snapshot = &ResticSnapshot{ID: added.Snapshots[0], Folder: "volume-pg", Tree: &SnapshotTree{Source: s, Progress: func(int64) {}},
+		WithConnection: func(ctx context.Context, run func(context.Context, ResticConnection) error) error {
+			_, err := s.repo.Serve(ctx, restic.Access{VisibleSnapshots: added.Snapshots}, func(ctx context.Context, password string, conn io.ReadWriter) error {
+				return run(ctx, ResticConnection{Password: password, Conn: conn})
 			})
 			return err
 		}}
@@ -91,13 +91,13 @@ func (s *stageHost) describe(top string, withLinks bool) (lines []string) {
 			return filepath.SkipDir
 		}
 		target, _ := os.Readlink(name)
-		attributes, _ := changes.Attributes(name)
+		attributes, _ := changes.ExtendedAttributes(name)
 		line := fmt.Sprintf("%q %s %s %q", strings.TrimPrefix(name, top), info.Mode(), target, attributes)
 		if name != top {
 			line += info.ModTime().String()
 		}
 		if info.Mode().IsRegular() {
-			if line += fmt.Sprintf(" %.4x", staging.IDOf([]byte(read(s.t, name)))); withLinks {
+			if line += fmt.Sprintf(" %.4x", staging.ChunkIDOf([]byte(read(s.t, name)))); withLinks {
 				line += fmt.Sprint(" names: ", info.Sys().(*syscall.Stat_t).Nlink)
 			}
 		}
@@ -174,7 +174,7 @@ func TestOnlyTheDifferenceIsFetchedAndSetAside(t *testing.T) {
 
 func TestADatabaseIsSetAsideWhole(t *testing.T) {
 	s := newStageHost(t)
-	s.r.Snapshot.Tree.Copies = true
+	s.r.Snapshot.Tree.ForbidsHardLinks = true
 	s.overwrite("large")
 	s.must(s.stage(nil))
 	s.swaps(".hidden", "a/b/late", "a/rots", "a/same", "a/twin", "app.db", "base/1", "base/2", "gone/file", "large", "mode", "odd\xff")
@@ -203,8 +203,8 @@ func TestTheWorkOfAFailedResticIsCompleted(t *testing.T) {
 		t.Run(fmt.Sprint("wave ", isWave), func(t *testing.T) {
 			s := newStageHost(t)
 			s.must(os.RemoveAll(s.r.Place))
-			serve, runs := s.r.Snapshot.Serve, 0
-			s.r.Snapshot.Serve = func(ctx context.Context, run func(context.Context, ResticLink) error) error {
+			serve, runs := s.r.Snapshot.WithConnection, 0
+			s.r.Snapshot.WithConnection = func(ctx context.Context, run func(context.Context, ResticConnection) error) error {
 				runs++
 				err := serve(ctx, run)
 				flat, _ := filepath.Glob(s.r.Place + ".*/data/mode")

@@ -25,14 +25,14 @@ import (
 // SandboxOptions configures a sandbox. The sandbox's resource limits are derived from the host's free memory and disk
 // space.
 type SandboxOptions struct {
-	// Service is the systemd unit of the host's engine. Empty means docker.service.
-	Service string
+	// EngineUnit is the systemd unit of the host's engine. Empty means docker.service.
+	EngineUnit string
 	// Hostname is the hostname inside the sandbox. Empty means the real host's.
 	Hostname string
-	// Bytes is the expected size of the data and images that will be restored into the sandbox.
-	Bytes int64
-	// Restic makes restic available inside the sandbox.
-	Restic bool
+	// ExpectedBytes is the expected size of the data and images that will be restored into the sandbox.
+	ExpectedBytes int64
+	// NeedsRestic makes restic available inside the sandbox.
+	NeedsRestic bool
 }
 
 // Sandbox is a disposable host inside a real one, with its own engine and a single-node swarm. It sees only the real
@@ -64,8 +64,8 @@ const sandboxTimeout = 2 * time.Minute
 func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, error) {
 	helper, err := h.EnsureHelper(ctx)
 	restic := ""
-	if err == nil && o.Restic {
-		restic, err = h.Restic(ctx)
+	if err == nil && o.NeedsRestic {
+		restic, err = h.EnsureRestic(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -78,7 +78,7 @@ func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, er
 		DriverStatus  [][2]string
 	}
 	// A stopped engine on the host must not prevent a drill, so errors are ignored.
-	if answer, err := h.engineAPIRequest(ctx, o.Service, http.MethodGet, "/info", ""); err == nil {
+	if answer, err := h.engineAPIRequest(ctx, o.EngineUnit, http.MethodGet, "/info", ""); err == nil {
 		_ = json.Unmarshal(answer, &info)
 	}
 	usesContainerdStore := slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
@@ -94,10 +94,10 @@ func (h *Host) BeginSandbox(ctx context.Context, o SandboxOptions) (*Sandbox, er
 	s := &Sandbox{innerHost: pool.hosts[target.Name], shortageReports: make(chan string), ended: make(chan struct{})}
 	pool.localRestic = h.pool.localRestic
 	s.innerHost.helperPath, s.innerHost.resticPath = helper, restic
-	s.innerHost.cachedEngineSocket.Store(&engineSocket{path: target.Sandbox.Socket()})
+	s.innerHost.cachedEngineSocket.Store(&engineSocket{path: target.Sandbox.EngineSocketPath()})
 	pid := s.startUnit(h,
-		cmp.Or(o.Service, "docker.service"), cmp.Or(info.DockerRootDir, h.pool.stateDir()),
-		strconv.FormatInt(o.Bytes, 10),
+		cmp.Or(o.EngineUnit, "docker.service"), cmp.Or(info.DockerRootDir, h.pool.stateDir()),
+		strconv.FormatInt(o.ExpectedBytes, 10),
 		systemd.CommandWord(scripts.SandboxUnit), systemd.CommandWord(scripts.SandboxInit),
 		target.Sandbox.ID, o.Hostname, settings, helper, restic)
 	_ = s.innerHost.Connect(ctx) // Connect while the engine starts. The first request reports a failure.
@@ -162,10 +162,10 @@ func (s *Sandbox) Pool() *Pool { return s.innerHost.pool }
 // Ended returns a channel that is closed when the sandbox has ended.
 func (s *Sandbox) Ended() <-chan struct{} { return s.ended }
 
-// Shortage returns a phrase that describes the problem if the sandbox has run out of memory or disk space, or has
+// DescribeResourceShortage returns a phrase that describes the problem if the sandbox has run out of memory or disk space, or has
 // ended. Otherwise it returns "". After such a problem, a failure inside the sandbox does not mean that the backup is
 // faulty.
-func (s *Sandbox) Shortage() (report string) {
+func (s *Sandbox) DescribeResourceShortage() (report string) {
 	for range 2 { // The first status line may be older than this call.
 		select {
 		case report = <-s.shortageReports:

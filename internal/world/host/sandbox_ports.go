@@ -54,10 +54,10 @@ func relayPort(port string, stdin io.Reader, stdout io.Writer) error {
 	return cmp.Or(err, errors.New("nothing listens on port "+port))
 }
 
-// Forward listens on this machine's loopback address until ctx ends, and relays each client to a connection from dial.
+// ForwardLocalPort listens on this machine's loopback address until ctx ends, and relays each client to a connection from dial.
 // It returns the address on which it listens. The operating system picks the port, because the application's own port
 // could attract production clients or keep production from starting.
-func Forward(ctx context.Context, dial func(context.Context) (net.Conn, error)) (address string, _ error) {
+func ForwardLocalPort(ctx context.Context, dial func(context.Context) (net.Conn, error)) (address string, _ error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", err

@@ -40,7 +40,7 @@ type Schedule struct {
 	Values          map[string][]byte // by the name of the variable or flag
 	Keep            []string          // names of values that stay as they are there
 	SignKeys        map[string][]byte // by the repository's label
-	Helpers         []byte            // as CarryHelpers returns them
+	Helpers         []byte            // as UploadHelpersForPlatforms returns them
 	Units           systemd.ScheduleUnits
 	Rehearsal       *Rehearsal // that it has to pass; nil for none
 }

@@ -18,7 +18,7 @@ func TestHelpersAreCarriedWithoutBeingRun(t *testing.T) {
 	write(t, f.Path("here/bin/requeen-linux-arm64"), arm, 0o755)
 	h := f.host(t, ssh.Target{}, Options{})
 	h.pool.helpers = installedIn(f.Path("here"), "")
-	list, err := h.CarryHelpers(t.Context(), []string{"linux/arm64"})
+	list, err := h.UploadHelpersForPlatforms(t.Context(), []string{"linux/arm64"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func TestHelpersAreCarriedWithoutBeingRun(t *testing.T) {
 	if content, err := os.ReadFile(path); name != "requeen-linux-arm64" || string(content) != arm {
 		t.Errorf("carried %q: %v", list, err)
 	}
-	if _, err := h.CarryHelpers(t.Context(), []string{"linux/riscv64"}); !errors.As(err, new(*HelperError)) {
+	if _, err := h.UploadHelpersForPlatforms(t.Context(), []string{"linux/riscv64"}); !errors.As(err, new(*HelperError)) {
 		t.Errorf("one that is not there: %v", err)
 	}
 }

@@ -23,15 +23,15 @@ import (
 // RehearsalPending, the second line is the Rehearsal as JSON.
 const preflightMarkerFile = "rehearsal"
 
-// RehearsalTime limits how long a schedule's preflight check tries repositories and nodes. All are tried concurrently.
-const RehearsalTime = 3 * time.Minute
+// PreflightTimeout limits how long a schedule's preflight check tries repositories and nodes. All are tried concurrently.
+const PreflightTimeout = 3 * time.Minute
 
 // Rehearsal describes the preflight check of a new schedule: the repositories and nodes that the schedule must be able
 // to reach from its host.
 type Rehearsal struct {
-	// Probe is the random token that was written to each repository. The host must find it there, to prove that it sees
+	// ProbeToken is the random token that was written to each repository. The host must find it there, to prove that it sees
 	// the same repository.
-	Probe string `json:"probe"`
+	ProbeToken string `json:"probe"`
 	// Repositories lists the labels of the repositories that contain the probe token.
 	Repositories []string `json:"repositories"`
 	// Nodes lists the nodes to which the schedule must be able to log in.
@@ -42,18 +42,18 @@ type Rehearsal struct {
 type RehearsalResult struct {
 	// Findings lists the problems that the check has found.
 	Findings diag.Diagnostics `json:"findings"`
-	// Elsewhere reports whether a repository's URL leads to a different repository on the schedule's host, while no
+	// SeesDifferentRepository reports whether a repository's URL leads to a different repository on the schedule's host, while no
 	// repository has passed the check.
-	Elsewhere bool `json:"elsewhere"`
-	// Unusable maps the label of each repository that can't be used to the index of its diagnostic in Findings.
-	Unusable map[string]int `json:"unusable,omitempty"`
+	SeesDifferentRepository bool `json:"elsewhere"`
+	// FindingIndexByRepository maps the label of each repository that can't be used to the index of its diagnostic in Findings.
+	FindingIndexByRepository map[string]int `json:"unusable,omitempty"`
 }
 
 // Verdict returns the first line for the marker file of the preflight check. It returns "" if the check has passed and
 // untried, the list of nodes that the check had to skip, is empty.
 func (r RehearsalResult) Verdict(untried []string) string {
 	switch {
-	case r.Elsewhere:
+	case r.SeesDifferentRepository:
 		return state.RehearsalElsewhere
 	case len(r.Findings) > 0:
 		return state.RehearsalFailed
@@ -77,10 +77,10 @@ func (r *Rehearsal) pendingMarkerContent() []byte {
 	return fmt.Appendf(nil, "%s\n%s\n", state.RehearsalPending, text)
 }
 
-// ReadRehearsal reads the preflight check's marker file of a schedule on this machine. Its argument is the directory of
+// ReadPreflightMarker reads the preflight check's marker file of a schedule on this machine. Its argument is the directory of
 // the schedule's files, as passed with -given. The verdict is "" if there is no marker. r is set only while the check
 // is pending.
-func ReadRehearsal(filesDir string) (verdict string, r Rehearsal, err error) {
+func ReadPreflightMarker(filesDir string) (verdict string, r Rehearsal, err error) {
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(filesDir), preflightMarkerFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", r, nil
@@ -92,11 +92,11 @@ func ReadRehearsal(filesDir string) (verdict string, r Rehearsal, err error) {
 	return verdict, r, err
 }
 
-// Rehearse runs, on the host, the preflight check that PutSchedule has stored with the schedule.
-func (h *Host) Rehearse(ctx context.Context, s Schedule) (r RehearsalResult, err error) {
+// RunPreflightCheck runs, on the host, the preflight check that PutSchedule has stored with the schedule.
+func (h *Host) RunPreflightCheck(ctx context.Context, s Schedule) (r RehearsalResult, err error) {
 	out, err := h.RunAsSchedule(ctx, ScheduleCommand{
 		Cluster: s.Cluster, Backup: s.Backup,
-		Args: []string{"backup", "run", s.Backup, "-rehearse"}, Timeout: RehearsalTime + 30*time.Second,
+		Args: []string{"backup", "run", s.Backup, "-rehearse"}, Timeout: PreflightTimeout + 30*time.Second,
 	})
 	if err == nil && json.Unmarshal([]byte(out.Stdout), &r) != nil {
 		stderr := strings.Join(strings.Fields(out.Stderr), " ")
@@ -105,9 +105,9 @@ func (h *Host) Rehearse(ctx context.Context, s Schedule) (r RehearsalResult, err
 	return r, err
 }
 
-// MarkSchedule writes the verdict of a schedule's preflight check to its marker file on the host. An empty verdict
+// RecordPreflightVerdict writes the verdict of a schedule's preflight check to its marker file on the host. An empty verdict
 // means that the check has passed, and removes the file.
-func (h *Host) MarkSchedule(ctx context.Context, s Schedule, verdict string) error {
+func (h *Host) RecordPreflightVerdict(ctx context.Context, s Schedule, verdict string) error {
 	args := []string{h.pool.stateDir(), s.name(), s.Cluster, strconv.FormatUint(s.Token, 10), s.MachineID, verdict}
 	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.RecordPreflightVerdict, Args: args, Root: true}))
 }

@@ -12,7 +12,7 @@ import (
 // missing path unchanged. It also finishes an interrupted call that had another ID. It uses only the names, the guard
 // values, Place and Unused of r.
 func (h *Host) SetDataAside(ctx context.Context, r DataRestore) (asides []string, err error) {
-	r.Backup = state.LeftBehindNode // The scripts recognise the record by this value.
+	r.Backup = state.SetAsidePseudoNode // The scripts recognise the record by this value.
 	if err := r.validate(); err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ import (
 
 func (d *dataHost) setAside(id string) ([]string, error) {
 	r := d.r
-	r.ID, r.SHA256 = id+"."+state.SourceKey(state.LeftBehindSource("volume.pg")), ""
+	r.ID, r.SHA256 = id+"."+state.SourceKeyOnHost(state.SetAsideSourceID("volume.pg")), ""
 	return d.host.SetDataAside(d.t.Context(), r)
 }
 
@@ -34,7 +34,7 @@ func (d *dataHost) isVacated() (aside string) {
 	if _, names, _ := d.readSource(DataSource{Path: d.r.Place}); !slices.Equal(names, []string{"./"}) {
 		d.t.Errorf("the next backup holds %q", names)
 	}
-	if got := d.host.MeasureCopies(d.t.Context(), []string{d.r.Place}, time.Minute); !got[0].IsEmpty {
+	if got := d.host.MeasureDirectories(d.t.Context(), []string{d.r.Place}, time.Minute); !got[0].IsEmpty {
 		d.t.Errorf("measured: %+v", got)
 	}
 	return asides[0].Path
@@ -137,12 +137,12 @@ func TestMeasureCopies(t *testing.T) {
 	if err := errors.Join(os.Chtimes(d.r.Place+"/sub/new", newest, newest), os.Chtimes(d.r.Place+"/old", newest, newest.Add(-time.Hour))); err != nil {
 		t.Fatal(err)
 	}
-	got := d.host.MeasureCopies(t.Context(), []string{"", d.path("missing"), d.r.Place}, time.Minute)
+	got := d.host.MeasureDirectories(t.Context(), []string{"", d.path("missing"), d.r.Place}, time.Minute)
 	if got[0] != (state.LocalCopy{}) || got[1] != (state.LocalCopy{}) || got[2].IsEmpty || got[2].Bytes != 8 || !got[2].ChangedAt.Equal(newest) {
 		t.Errorf("got %+v", got)
 	}
 	write(t, d.path("bin/timeout"), "#!/bin/sh\necho 3 1700000000\nexit 137\n", 0o755)
-	if got := d.host.MeasureCopies(t.Context(), []string{d.r.Place}, time.Second); got[0] != (state.LocalCopy{}) {
+	if got := d.host.MeasureDirectories(t.Context(), []string{d.r.Place}, time.Second); got[0] != (state.LocalCopy{}) {
 		t.Errorf("of a partial count: %+v", got)
 	}
 }

@@ -117,7 +117,7 @@ func TestDialSocketWithoutForwarding(t *testing.T) {
 		t.Error("it was not asked by the helper")
 	}
 	h.helperPath = ""
-	if err := h.Ready(t.Context()); err != nil || h.helperPath == "" {
+	if err := h.PrepareSocketRelay(t.Context()); err != nil || h.helperPath == "" {
 		t.Errorf("the helper is not made ready: %v", err)
 	}
 	write(t, f.Path("bin/uname"), "#!/bin/sh\necho Linux sparc64\n", 0o755)
@@ -141,7 +141,7 @@ func TestHelperForAnotherSystem(t *testing.T) {
 		t.Error("something was put on the host all the same")
 	}
 	write(t, f.Path("script"), "#!/bin/sh\n", 0o755)
-	h = f.host(t, ssh.Target{}, Options{Helper: f.Path("script")})
+	h = f.host(t, ssh.Target{}, Options{HelperPaths: f.Path("script")})
 	if _, err = h.EnsureHelper(context.Background()); !errors.As(err, &e) {
 		t.Errorf("a helper that is no Linux binary: %v", err)
 	}

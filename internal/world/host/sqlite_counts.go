@@ -31,7 +31,7 @@ func runCountSubcommand(args []string, stdout io.Writer) error {
 	if len(args) < 2 {
 		return errors.New("count needs a directory and files")
 	}
-	counts, err := database.CountSQLite(args[0], args[1:], state.CountLimit)
+	counts, err := database.CountSQLiteRows(args[0], args[1:], state.RowCountLimit)
 	if err != nil {
 		return err
 	}

@@ -30,8 +30,8 @@ type Disks struct {
 // implements it.
 type DiskSyncer interface {
 	Sync(ctx context.Context, began time.Time) error
-	Load(ctx context.Context, ids []string, load func() error) error
-	TornImages(ctx context.Context) ([]string, error)
+	LoadImagesAndSync(ctx context.Context, ids []string, load func() error) error
+	PossiblyCorruptImages(ctx context.Context) ([]string, error)
 }
 
 // Disks returns a DiskSyncer for requeen's own file systems on the host, and for that of the engine's data root.
@@ -55,9 +55,9 @@ func (d Disks) Sync(ctx context.Context, began time.Time) error {
 	return err
 }
 
-// Load calls load, which loads the images with the given IDs, and then flushes the file systems. If the host reboots or
-// any sync fails before that is done, TornImages returns each of the IDs until it has been loaded successfully.
-func (d Disks) Load(ctx context.Context, ids []string, load func() error) error {
+// LoadImagesAndSync calls load, which loads the images with the given IDs, and then flushes the file systems. If the host reboots or
+// any sync fails before that is done, PossiblyCorruptImages returns each of the IDs until it has been loaded successfully.
+func (d Disks) LoadImagesAndSync(ctx context.Context, ids []string, load func() error) error {
 	for _, id := range ids {
 		if !state.IsImageID(id) {
 			return fmt.Errorf("host: %q is not an image ID", id)
@@ -73,9 +73,9 @@ func (d Disks) Load(ctx context.Context, ids []string, load func() error) error 
 	return err
 }
 
-// TornImages returns the IDs of the images whose files may be empty, because a reboot or a failed sync interrupted
+// PossiblyCorruptImages returns the IDs of the images whose files may be empty, because a reboot or a failed sync interrupted
 // their load. It flushes the images of loads that were interrupted during the current boot.
-func (d Disks) TornImages(ctx context.Context) (ids []string, _ error) {
+func (d Disks) PossiblyCorruptImages(ctx context.Context) (ids []string, _ error) {
 	out, err := d.runSyncScript(ctx, "torn")
 	for line := range strings.SplitSeq(out, "\n") {
 		if id, is := strings.CutPrefix(line, "torn="); is {

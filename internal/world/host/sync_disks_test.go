@@ -39,17 +39,17 @@ func TestAFailedSyncTearsTheImagesOfALoad(t *testing.T) {
 	ids := []string{"sha256:" + strings.Repeat("a", 64)}
 	for _, isOwnSync := range []bool{true, false} {
 		disks, failOnce := newDisks(t)
-		err := disks.Load(t.Context(), ids, func() error {
+		err := disks.LoadImagesAndSync(t.Context(), ids, func() error {
 			if failOnce(); !isOwnSync && disks.Sync(t.Context(), time.Now()) == nil {
 				t.Error("the other sync has succeeded")
 			}
 			return nil
 		})
-		if torn, _ := disks.TornImages(t.Context()); !errors.Is(err, ErrNotSynced) || !slices.Equal(torn, ids) {
+		if torn, _ := disks.PossiblyCorruptImages(t.Context()); !errors.Is(err, ErrNotSynced) || !slices.Equal(torn, ids) {
 			t.Errorf("its own sync fails: %v; torn are %q after: %v", isOwnSync, torn, err)
 		}
-		err = disks.Load(t.Context(), ids, func() error { return nil })
-		if torn, _ := disks.TornImages(t.Context()); err != nil || len(torn) > 0 {
+		err = disks.LoadImagesAndSync(t.Context(), ids, func() error { return nil })
+		if torn, _ := disks.PossiblyCorruptImages(t.Context()); err != nil || len(torn) > 0 {
 			t.Errorf("after another load torn are %q: %v", torn, err)
 		}
 	}
@@ -75,10 +75,10 @@ func TestARebootTearsAllImagesOfALoad(t *testing.T) {
 		{ids, reboot, ids},
 		{ids[:2], func() error { return nil }, ids[2:]},
 	} {
-		if err := disks.Load(t.Context(), c.loaded, c.load); err != nil && !errors.Is(err, errReboot) {
+		if err := disks.LoadImagesAndSync(t.Context(), c.loaded, c.load); err != nil && !errors.Is(err, errReboot) {
 			t.Fatal(err)
 		}
-		if torn, err := disks.TornImages(t.Context()); err != nil || !slices.Equal(torn, c.torn) {
+		if torn, err := disks.PossiblyCorruptImages(t.Context()); err != nil || !slices.Equal(torn, c.torn) {
 			t.Errorf("torn are %q, want %q: %v", torn, c.torn, err)
 		}
 	}

@@ -39,8 +39,8 @@ type descriptor struct{ Digest string }
 
 func (d descriptor) blobPath() string { return "blobs/" + strings.Replace(d.Digest, ":", "/", 1) }
 
-// Create opens a new file to which Split writes one piece of an archive. The names are consecutive numbers.
-type Create func(name string) (io.WriteCloser, error)
+// CreatePieceFunc opens a new file to which Split writes one piece of an archive. The names are consecutive numbers.
+type CreatePieceFunc func(name string) (io.WriteCloser, error)
 
 // archiveFile describes one file of an image archive. A link has a target, a JSON document is kept in memory, and any
 // other file is stored in pieces.
@@ -57,7 +57,7 @@ type archiveFile struct {
 
 // parsedArchive indexes the files of an image archive that has been read.
 type parsedArchive struct {
-	createPiece Create
+	createPiece CreatePieceFunc
 	pieceCount  int
 	filesByName map[string]archiveFile
 }

@@ -189,7 +189,7 @@ func (s *skipping) Skip(n int64) error {
 func TestOmitLeavesOutOnlyLoadedLayers(t *testing.T) {
 	whole, _ := layout(false, "a")
 	var out bytes.Buffer
-	copied, err := Omit(&out, whole.archive(t), nil)
+	copied, err := OmitLoadedLayers(&out, whole.archive(t), nil)
 	if err != nil || !slices.Equal(copied, []string{blobOf(base)}) {
 		t.Fatalf("%q, %v", copied, err)
 	}
@@ -198,7 +198,7 @@ func TestOmitLeavesOutOnlyLoadedLayers(t *testing.T) {
 	delete(lacking, blobOf(base))
 	for _, archive := range []io.Reader{whole.archive(t), skips} {
 		out.Reset()
-		_, err := Omit(&out, archive, map[string]bool{blobOf(base): true, blobOf(config("a")): true})
+		_, err := OmitLoadedLayers(&out, archive, map[string]bool{blobOf(base): true, blobOf(config("a")): true})
 		must(t, err)
 		filesOf(t, &out).mustBe(t, lacking)
 	}
@@ -211,7 +211,7 @@ func TestDamageBehindAnArchiveIsReported(t *testing.T) {
 	whole, ids := layout(false, "a")
 	damage := errors.New("the digest differs")
 	damaged := func() io.Reader { return io.MultiReader(whole.archive(t), iotest.ErrReader(damage)) }
-	_, omitting := Omit(io.Discard, damaged(), nil)
+	_, omitting := OmitLoadedLayers(io.Discard, damaged(), nil)
 	_, splitting := Split(damaged(), ids, func(string) (io.WriteCloser, error) { return new(piece), nil })
 	if !errors.Is(omitting, damage) || !errors.Is(splitting, damage) {
 		t.Errorf("Omit: %v; Split: %v", omitting, splitting)

@@ -21,11 +21,11 @@ const minOmittedLayerBytes = 256 << 10
 // in every archive.
 var isContentAddressed = regexp.MustCompile(`^(blobs/sha256/[0-9a-f]{64}|[0-9a-f]{64}/layer\.tar)$`).MatchString
 
-// Omit copies an image archive without the layers whose file names are in loaded, and returns the names of the large
+// OmitLoadedLayers copies an image archive without the layers whose file names are in loaded, and returns the names of the large
 // layers that it has copied. An engine does not look for a layer that it already has, and rejects the copy if any other
 // layer is missing. The copy is completed only after the archive has been read to its end, because a reader may report
 // corruption only there.
-func Omit(to io.Writer, archive io.Reader, loaded map[string]bool) (copied []string, _ error) {
+func OmitLoadedLayers(to io.Writer, archive io.Reader, loaded map[string]bool) (copied []string, _ error) {
 	in, out := tar.NewReader(archive), tar.NewWriter(to)
 	buffer := make([]byte, 256<<10)
 	for {

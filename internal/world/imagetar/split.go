@@ -24,7 +24,7 @@ type Archive struct {
 
 // Split reads an archive of the images with the given IDs, stores it in pieces through create, and returns an archive
 // for each image, by ID. It omits an image that is incomplete in the input.
-func Split(archive io.Reader, ids []string, create Create) (map[string]Archive, error) {
+func Split(archive io.Reader, ids []string, create CreatePieceFunc) (map[string]Archive, error) {
 	c := &parsedArchive{createPiece: create, filesByName: map[string]archiveFile{}}
 	if err := c.readArchive(archive); err != nil {
 		return nil, err

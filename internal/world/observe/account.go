@@ -65,7 +65,7 @@ func (l *look) swarm(ctx context.Context, rows []row) (*state.Swarm, *state.Prob
 
 // heldBeside tells whether another manager than one that answers holds a swarm's state.
 func heldBeside(rows []row, best *row, id string) bool {
-	return lists.Pointer(rows, func(r *row) bool {
+	return lists.FindPointer(rows, func(r *row) bool {
 		return r != best && r.role == schema.RoleManager && (r.host.Engine.ClusterID == id || r.host.SwarmDir.ClusterID == id)
 	}) != nil
 }

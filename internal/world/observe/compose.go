@@ -33,7 +33,7 @@ func (l *look) addComposeProjectFiles(ctx context.Context, m machine, containers
 	}
 	for i := range containers {
 		c := &containers[i]
-		paths, gaps := compose.NamedFiles(c.ProjectDirectory, c.ComposeFiles, read)
+		paths, gaps := compose.ReferencedFiles(c.ProjectDirectory, c.ComposeFiles, read)
 		c.ProjectFiles, c.ProjectGaps = lists.AppendNew(c.ProjectFiles, paths...), gaps
 	}
 }

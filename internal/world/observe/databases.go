@@ -31,8 +31,8 @@ func withOneRetry[T any](
 // addDatabases adds the host's running database servers to storage, or marks them as unknown. The list is for a plan to
 // show; a backup detects the servers again.
 func (l *look) addDatabases(ctx context.Context, m machine, storage *state.Storage) {
-	found, err := withOneRetry(ctx, l.o.HostTimeout, func(ctx context.Context) (host.Databases, error) {
-		return m.Databases(ctx, "")
+	found, err := withOneRetry(ctx, l.o.HostTimeout, func(ctx context.Context) (host.DatabaseReport, error) {
+		return m.FindDatabases(ctx, "")
 	})
 	storage.Databases = found.Servers
 	storage.AreDatabasesUnknown = err != nil
@@ -51,7 +51,7 @@ func (l *look) addSQLiteLogs(ctx context.Context, e engineAPI, h *state.Host) {
 		case p != nil && p.Kind == state.PathDirectory:
 			return false
 		}
-		return applications.IsData(m.Source, h.Engine.DataRoot)
+		return applications.IsDataPath(m.Source, h.Engine.DataRoot)
 	}
 	isMounted := map[string]bool{}
 	var tasks []*state.LocalContainer
@@ -66,11 +66,11 @@ func (l *look) addSQLiteLogs(ctx context.Context, e engineAPI, h *state.Host) {
 	if len(isMounted) == 0 {
 		return
 	}
-	logs, err := withOneRetry(ctx, l.o.HostTimeout, func(ctx context.Context) ([]engine.FileLog, error) {
-		return e.FileLogs(ctx, func(source string) bool { return isMounted[path.Clean(source)] }, "-wal")
+	logs, err := withOneRetry(ctx, l.o.HostTimeout, func(ctx context.Context) ([]engine.ContainerLayerLog, error) {
+		return e.FindContainerLayerLogs(ctx, func(source string) bool { return isMounted[path.Clean(source)] }, "-wal")
 	})
 	for _, task := range tasks {
-		task.SQLiteLog = lists.Find(logs, func(log engine.FileLog) bool { return log.Container == task.ID }).Path
+		task.SQLiteLog = lists.Find(logs, func(log engine.ContainerLayerLog) bool { return log.Container == task.ID }).Path
 		task.IsSQLiteLogUnknown = err != nil && slices.ContainsFunc(task.Mounts, mayBeDatabase)
 	}
 }

@@ -40,13 +40,13 @@ func (l *look) observeDataDirectories(
 			identity = state.DirectoryIdentity{Share: d.Path.Server}
 		}
 		observed := state.LocalDirectory{ID: d.ID, Identity: identity}
-		observed.AreMountsUnknown = mayHaveStartedBeforeMount(d) && !report.HasMounts
-		for _, task := range d.Tasks {
-			if slices.Contains(report.MountedLate, host.ContainerPath{Container: task.ID, Path: d.Path.Real}) {
+		observed.AreMountsUnknown = mayHaveStartedBeforeMount(d) && !report.HasMountTables
+		for _, task := range d.TaskContainers {
+			if slices.Contains(report.StaleMounts, host.ContainerPath{Container: task.ID, Path: d.Path.Real}) {
 				observed.StartedBeforeMount = lists.AppendNew(observed.StartedBeforeMount, task.Service)
 			}
 		}
-		copies := backupsToCompareWith(s, h, observed, len(d.Tasks) > 0)
+		copies := backupsToCompareWith(s, h, observed, len(d.TaskContainers) > 0)
 		if len(copies) > 0 || replacesRecordedVolume(s, h, observed) {
 			observed.Files = summarizeDirectoryFiles(ctx, m, d.Path.Path, identity.BornAt, copies)
 			observed.IsUnlisted = observed.Files == nil
@@ -60,7 +60,7 @@ func (l *look) observeDataDirectories(
 // system. That is possible if the directory is in use and is not on the root file system.
 func mayHaveStartedBeforeMount(d applications.DataDirectory) bool {
 	isOnOwnMount := d.Path.Mount != "" && d.Path.Mount != "/"
-	return len(d.Tasks) > 0 && isOnOwnMount
+	return len(d.TaskContainers) > 0 && isOnOwnMount
 }
 
 // identifyDirectories asks the host for the identities of the wanted directories, and for the tasks whose mounts of
@@ -75,7 +75,7 @@ func (l *look) identifyDirectories(
 			paths = append(paths, d.Path.Path)
 		}
 		if mayHaveStartedBeforeMount(d) {
-			for _, task := range d.Tasks {
+			for _, task := range d.TaskContainers {
 				mounts = append(mounts, host.ContainerPath{Container: task.ID, Path: d.Path.Real})
 			}
 		}
@@ -86,18 +86,18 @@ func (l *look) identifyDirectories(
 	ask := func(timeout time.Duration) host.DirectoryReport {
 		call, cancel := bounded(ctx, timeout)
 		defer cancel()
-		return m.Directories(call, paths, mounts)
+		return m.IdentifyDirectories(call, paths, mounts)
 	}
 	report := ask(l.o.HostTimeout)
-	lacksMounts := len(mounts) > 0 && !report.HasMounts
+	lacksMounts := len(mounts) > 0 && !report.HasMountTables
 	// A deployment may have been replacing a directory, the connection has failed, or the host is slow.
 	if lacksMounts || len(report.Identities) < len(paths) {
 		again := ask(retryTimeoutFactor * l.o.HostTimeout)
 		if len(again.Identities) > len(report.Identities) {
 			report.Identities = again.Identities
 		}
-		if again.HasMounts {
-			report.MountedLate, report.HasMounts = again.MountedLate, true
+		if again.HasMountTables {
+			report.StaleMounts, report.HasMountTables = again.StaleMounts, true
 		}
 	}
 	return report
@@ -171,7 +171,7 @@ func replacesRecordedVolume(s *state.State, h *state.Host, d state.LocalDirector
 // source lies.
 func backupEntriesThatMayContain(s *state.State, id string) (copies []*state.BackupData) {
 	kind, name, _ := strings.Cut(id, ".")
-	subject := state.SourceSubject(name)
+	subject := state.SourceVolumeOrPath(name)
 	for _, r := range s.Repositories {
 		for _, b := range r.Backups {
 			for i := range b.Data {
@@ -179,7 +179,7 @@ func backupEntriesThatMayContain(s *state.State, id string) (copies []*state.Bac
 				if d.Kind != kind || d.Missing {
 					continue
 				}
-				if !d.Found || state.Within(subject, state.SourceSubject(d.Name)) {
+				if !d.Found || state.IsPathWithin(subject, state.SourceVolumeOrPath(d.Name)) {
 					copies = append(copies, d)
 				}
 			}
@@ -223,14 +223,14 @@ func summarizeDirectoryFiles(
 	var identifying []string
 	for _, f := range files {
 		summary.Bytes += f.Size
-		entry := state.SampleFile(f.Path, f.Size)
+		entry := state.NewSampledFile(f.Path, f.Size)
 		if isSampled[entry.NameHash()] {
 			summary.Sample = summary.Sample.With(entry)
 		}
 		if isSampled[entry.NameHash()] || len(isSampled) == 0 {
 			summary.IsCopied = summary.IsCopied || f.Modified.Before(bornAt.Truncate(time.Second))
 		}
-		if database.MayIdentify(f.Path, f.Size) {
+		if database.MayHoldInstanceID(f.Path, f.Size) {
 			identifying = append(identifying, path.Join(dir, f.Path))
 		}
 	}
@@ -243,7 +243,7 @@ func summarizeDirectoryFiles(
 	}
 	var finder database.InstanceFinder
 	for name, content := range contents {
-		finder.Add(strings.TrimPrefix(name, dir+"/"), content)
+		finder.AddFile(strings.TrimPrefix(name, dir+"/"), content)
 	}
 	summary.Instances = lists.Map(finder.Instances(), func(i database.Instance) string { return i.Mark })
 	return summary

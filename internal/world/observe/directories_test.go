@@ -23,11 +23,11 @@ func (busyMachine) answers(ctx context.Context) bool {
 	}
 }
 
-func (m busyMachine) Directories(ctx context.Context, _ []string, _ []host.ContainerPath) host.DirectoryReport {
-	return host.DirectoryReport{HasMounts: m.answers(ctx)}
+func (m busyMachine) IdentifyDirectories(ctx context.Context, _ []string, _ []host.ContainerPath) host.DirectoryReport {
+	return host.DirectoryReport{HasMountTables: m.answers(ctx)}
 }
 
-func (m busyMachine) Paths(ctx context.Context, paths []string) host.PathReport {
+func (m busyMachine) InspectPaths(ctx context.Context, paths []string) host.PathReport {
 	p := state.LocalPath{Path: paths[0]}
 	if m.answers(ctx) {
 		p.Kind, p.Mount = state.PathDirectory, p.Path
@@ -39,8 +39,8 @@ func TestTheMountsOfASlowHostAreRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &look{o: Options{HostTimeout: DefaultHostTimeout}}
 		path := l.inspectPathsWithRetry(t.Context(), busyMachine{}, []string{"/srv"}).Paths[0]
-		wanted := []applications.DataDirectory{{Path: path, Tasks: []state.LocalContainer{{ID: "task"}}}}
-		if report := l.identifyDirectories(t.Context(), busyMachine{}, wanted); path.Kind == "" || !report.HasMounts {
+		wanted := []applications.DataDirectory{{Path: path, TaskContainers: []state.LocalContainer{{ID: "task"}}}}
+		if report := l.identifyDirectories(t.Context(), busyMachine{}, wanted); path.Kind == "" || !report.HasMountTables {
 			t.Errorf("got %+v and %+v, want both answered", path, report)
 		}
 	})

@@ -71,8 +71,8 @@ type fakeConn struct {
 	to *fakeEngine
 }
 
-// Ready sends the helper, from its beginning where the last try was cut.
-func (m *fakeMachine) Ready(ctx context.Context) error {
+// PrepareSocketRelay sends the helper, from its beginning where the last try was cut.
+func (m *fakeMachine) PrepareSocketRelay(ctx context.Context) error {
 	m.mu.Lock()
 	line := m.line
 	m.mu.Unlock()
@@ -105,7 +105,7 @@ func (m *fakeMachine) Took() time.Time {
 func (fakeConn) Read([]byte) (int, error) { return 1, nil }
 
 func (m *fakeMachine) DialSocket(ctx context.Context, path string) (net.Conn, error) {
-	if err := m.Ready(ctx); err != nil {
+	if err := m.PrepareSocketRelay(ctx); err != nil {
 		return nil, err
 	}
 	m.mu.Lock()
@@ -340,19 +340,23 @@ func (w *world) ports() ports {
 	}
 }
 
-func (m *fakeMachine) Paths(context.Context, []string) host.PathReport { return host.PathReport{} }
+func (m *fakeMachine) InspectPaths(context.Context, []string) host.PathReport {
+	return host.PathReport{}
+}
 
-func (m *fakeMachine) Databases(context.Context, string) (host.Databases, error) {
-	return host.Databases{}, nil
+func (m *fakeMachine) FindDatabases(context.Context, string) (host.DatabaseReport, error) {
+	return host.DatabaseReport{}, nil
 }
 
 func (m *fakeMachine) ReadFiles(context.Context, []string) map[string][]byte {
 	return map[string][]byte{}
 }
 
-func (m *fakeMachine) Sizes(context.Context, []string, time.Duration) map[string]int64 { return nil }
+func (m *fakeMachine) MeasureSizes(context.Context, []string, time.Duration) map[string]int64 {
+	return nil
+}
 
-func (m *fakeMachine) Directories(context.Context, []string, []host.ContainerPath) host.DirectoryReport {
+func (m *fakeMachine) IdentifyDirectories(context.Context, []string, []host.ContainerPath) host.DirectoryReport {
 	return host.DirectoryReport{}
 }
 
@@ -360,21 +364,21 @@ func (m *fakeMachine) ListFiles(context.Context, string, time.Duration) ([]host.
 	return nil, false
 }
 
-func (m *fakeMachine) MeasureCopies(context.Context, []string, time.Duration) []state.LocalCopy {
+func (m *fakeMachine) MeasureDirectories(context.Context, []string, time.Duration) []state.LocalCopy {
 	return nil
 }
 
 func (m *fakeMachine) RegistryLogin(context.Context, string) string { return "" }
 
-func (c *fakeClient) AskRegistry(context.Context, string, string) (state.RegistryAnswer, error) {
+func (c *fakeClient) LookUpImageInRegistry(context.Context, string, string) (state.RegistryAnswer, error) {
 	return state.RegistryAnswer{}, nil
 }
 
-func (c *fakeClient) FileLogs(_ context.Context, isWanted func(string) bool, _ ...string) ([]engine.FileLog, error) {
+func (c *fakeClient) FindContainerLayerLogs(_ context.Context, isWanted func(string) bool, _ ...string) ([]engine.ContainerLayerLog, error) {
 	if !isWanted("/srv/app.db") {
 		return nil, nil
 	}
-	return []engine.FileLog{{Container: "task", Path: "/app/app.db-wal", IsUp: true}}, nil
+	return []engine.ContainerLayerLog{{Container: "task", Path: "/app/app.db-wal", IsContainerRunning: true}}, nil
 }
 
-func (c *fakeClient) Storage(context.Context) (state.Storage, error) { return state.Storage{}, nil }
+func (c *fakeClient) ListStorage(context.Context) (state.Storage, error) { return state.Storage{}, nil }

@@ -26,12 +26,12 @@ func lookUpIncompleteImagesInRegistries(
 			images = append(images, image)
 		}
 	}
-	parallel.Each(images, parallel.All, func(image *state.LocalImage) {
+	parallel.Each(images, parallel.Unlimited, func(image *state.LocalImage) {
 		image.InRegistry = slices.ContainsFunc(image.Digests, func(reference string) bool {
 			if state.IsLocalImage(reference) {
 				return false
 			}
-			answer, err := e.AskRegistry(ctx, reference, m.RegistryLogin(ctx, reference))
+			answer, err := e.LookUpImageInRegistry(ctx, reference, m.RegistryLogin(ctx, reference))
 			return err == nil && answer.Has == state.Present
 		})
 	})

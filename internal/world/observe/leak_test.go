@@ -90,7 +90,7 @@ func secretConfig() *schema.Config {
 // written is the file that a look becomes.
 func written(t *testing.T, s *state.State) []byte {
 	t.Helper()
-	document, err := statefile.Encode(Recorded(s), "test")
+	document, err := statefile.Encode(RedactSecrets(s), "test")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ func (l *look) observeSymlinks(ctx context.Context, rows []row, s *state.State) 
 			continue
 		}
 		if len(paths) > 0 {
-			wg.Go(func() { h.LinkedPaths = l.inspectPathsWithRetry(ctx, m, paths).Linked })
+			wg.Go(func() { h.LinkedPaths = l.inspectPathsWithRetry(ctx, m, paths).LinkedPaths })
 		}
 	}
 }

@@ -15,7 +15,7 @@ const measureCopiesTimeout = 2 * time.Second
 // measureLocalCopies returns the size and last change of a host's local copies of the services' data, for
 // state.Storage.Copies. It contacts the host only if there is a copy that is not known to be empty.
 func (l *look) measureLocalCopies(ctx context.Context, m machine, swarm *state.Swarm, h *state.Host) []state.LocalCopy {
-	places := applications.CopyPlaces(swarm, h)
+	places := applications.InactiveCopyLocations(swarm, h)
 	if len(places) == 0 {
 		return nil
 	}
@@ -30,7 +30,7 @@ func (l *look) measureLocalCopies(ctx context.Context, m machine, swarm *state.S
 	if slices.Max(dirs) != "" {
 		call, cancel := bounded(ctx, measureCopiesTimeout+measureGracePeriod)
 		defer cancel()
-		for i, measured := range m.MeasureCopies(call, dirs, measureCopiesTimeout) {
+		for i, measured := range m.MeasureDirectories(call, dirs, measureCopiesTimeout) {
 			if dirs[i] != "" {
 				copies[i] = measured
 			}

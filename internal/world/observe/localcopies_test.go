@@ -17,7 +17,7 @@ type measuringMachine struct {
 	calls int
 }
 
-func (m *measuringMachine) MeasureCopies(_ context.Context, dirs []string, _ time.Duration) []state.LocalCopy {
+func (m *measuringMachine) MeasureDirectories(_ context.Context, dirs []string, _ time.Duration) []state.LocalCopy {
 	m.calls++
 	return lists.Map(dirs, func(dir string) state.LocalCopy {
 		if dir == "/volumes/vacant" {
@@ -40,7 +40,7 @@ func hostWithCopies() *state.Host {
 			{Mounts: []state.DataMount{{Type: state.MountVolume, Source: "old"}}}},
 	}}
 	h.Engine.Answered, h.Engine.NodeID = state.Present, "here"
-	h.DataRestores = []state.HostRestore{{ID: "r1." + state.SourceKey(state.LeftBehindSource("directory./srv/half")), Phase: state.RestoreSwapping}}
+	h.DataRestores = []state.HostRestore{{ID: "r1." + state.SourceKeyOnHost(state.SetAsideSourceID("directory./srv/half")), Phase: state.RestoreSwapping}}
 	return h
 }
 
@@ -97,7 +97,7 @@ func TestHostsAreAskedForAllDirectoriesThatMayHaveAHome(t *testing.T) {
 	mounts := []state.DataMount{{Type: state.MountBind, Source: "/srv/new"}, {Type: state.MountBind, Source: "/srv/read", ReadOnly: true}}
 	swarm.Applications = []state.Application{{Name: "app", Mounts: mounts, Tasks: []state.PlannedTask{{NodeID: "there"}}}}
 	want := []string{"/srv/a b", "/srv/former", "/srv/new", "/srv/other"}
-	if got := applications.PathsToCheck(swarm, hostWithCopies(), nil); !slices.Equal(got, want) {
+	if got := applications.HostPathsToInspect(swarm, hostWithCopies(), nil); !slices.Equal(got, want) {
 		t.Errorf("it is asked for %q", got)
 	}
 }

@@ -54,8 +54,8 @@ type Options struct {
 	// SeenRepositories is repository.Options.Seen.
 	SeenRepositories string
 	// Manifests and Upkeep are those of repository.Options.
-	Manifests *repository.Manifests
-	Upkeep    repository.Upkeep
+	Manifests *repository.ManifestCache
+	Upkeep    repository.DailyTaskDir
 	// Drilled stands in for the repository's listing, and counts as a backup of the observed swarm: that of a sandbox.
 	Drilled *state.Backup
 	// TryLocks finds out of storages that were never used whether they can hold a lock,

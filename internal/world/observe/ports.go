@@ -36,22 +36,22 @@ type machine interface {
 	// Patience is how long it is waited for once it has answered.
 	Patience() time.Duration
 	Probe(ctx context.Context, what probe) (facts, error)
-	// Ready puts on the host what relays its sockets, where something does.
-	Ready(ctx context.Context) error
+	// PrepareSocketRelay puts on the host what relays its sockets, where something does.
+	PrepareSocketRelay(ctx context.Context) error
 	// Took is when the host last took a part of that, zero where nothing was sent.
 	Took() time.Time
 	DialSocket(ctx context.Context, path string) (net.Conn, error)
 	// OpenLive streams certificates, snapshots and raft log as a tar archive.
 	OpenLive(ctx context.Context, swarmDir string) (io.ReadCloser, error)
 	RegistryLogin(ctx context.Context, reference string) string
-	// Paths reports what lies at the paths, and Sizes how much, as far as the host answers in time.
-	Paths(ctx context.Context, paths []string) host.PathReport
-	Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
-	MeasureCopies(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
-	Directories(ctx context.Context, paths []string, mounts []host.ContainerPath) host.DirectoryReport
+	// InspectPaths reports what lies at the paths, and Sizes how much, as far as the host answers in time.
+	InspectPaths(ctx context.Context, paths []string) host.PathReport
+	MeasureSizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
+	MeasureDirectories(ctx context.Context, dirs []string, limit time.Duration) []state.LocalCopy
+	IdentifyDirectories(ctx context.Context, paths []string, mounts []host.ContainerPath) host.DirectoryReport
 	ListFiles(ctx context.Context, dir string, limit time.Duration) (files []host.ListedFile, isComplete bool)
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
-	Databases(ctx context.Context, directory string) (host.Databases, error)
+	FindDatabases(ctx context.Context, directory string) (host.DatabaseReport, error)
 }
 
 // probe is what a host is asked for in one remote command.
@@ -87,9 +87,9 @@ type engineAPI interface {
 	Running(ctx context.Context) ([]state.Container, error)
 	VolumeHolders(ctx context.Context) ([]state.VolumeHolder, error)
 	Volume(ctx context.Context, name string) (state.Volume, error)
-	Storage(ctx context.Context) (state.Storage, error)
-	FileLogs(ctx context.Context, isWanted func(source string) bool, suffixes ...string) ([]engine.FileLog, error)
-	AskRegistry(ctx context.Context, reference, login string) (state.RegistryAnswer, error)
+	ListStorage(ctx context.Context) (state.Storage, error)
+	FindContainerLayerLogs(ctx context.Context, isWanted func(source string) bool, suffixes ...string) ([]engine.ContainerLayerLog, error)
+	LookUpImageInRegistry(ctx context.Context, reference, login string) (state.RegistryAnswer, error)
 	Close() error
 }
 

@@ -53,7 +53,7 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 		s.Repositories[0].Backups[0].SwarmID = s.Swarm.ID
 	}
 	if s.Swarm != nil {
-		state.MarkServers(s.Swarm.Applications, s.ServerNames())
+		state.MarkDatabaseServers(s.Swarm.Applications, s.ServerNames())
 	}
 	s.Hosts = hostsOf(rows)
 	statemgr.Refresh(s)
@@ -65,7 +65,7 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 	s.Hosts = hostsOf(rows)
 	l.survey(ctx, s)
 	elsewhere(s)
-	state.ShareDrills(s.Repositories)
+	state.PropagateDrillResults(s.Repositories)
 	settle(s)
 	if ctx.Err() != nil {
 		return s, context.Cause(ctx)

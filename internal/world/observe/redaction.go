@@ -13,11 +13,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Recorded returns a copy of an observation that is safe to write to a file, which may be attached to a ticket or kept
+// RedactSecrets returns a copy of an observation that is safe to write to a file, which may be attached to a ticket or kept
 // as a CI artifact. It removes passwords and keys from labels and volume options. A sensitive node label is replaced by
 // a digest, so that Declared can recover the value if the configuration declares it. The original observation is not
 // changed.
-func Recorded(seen *state.State) *state.State {
+func RedactSecrets(seen *state.State) *state.State {
 	st := *seen
 	st.Hosts = slices.Clone(seen.Hosts)
 	for i := range st.Hosts {
@@ -26,7 +26,7 @@ func Recorded(seen *state.State) *state.State {
 		h.Engine.Description = redactEngineLabels(h.Engine.Description)
 		for k := range h.Volumes {
 			v := &h.Volumes[k]
-			v.Labels = sensitive.Labels(v.Labels)
+			v.Labels = sensitive.MaskLabels(v.Labels)
 			v.Options = maskValues(v.Options) // Options are always hidden, because they hold a network share's password.
 		}
 	}
@@ -41,7 +41,7 @@ func Recorded(seen *state.State) *state.State {
 		n.Description = redactEngineLabels(n.Description)
 		hidden := map[string]string{}
 		for key, value := range n.Labels {
-			if sensitive.IsLabel(key, value) {
+			if sensitive.IsSecretLabel(key, value) {
 				hidden[key] = d.digest(swarm.ID, key, value)
 			}
 		}
@@ -61,7 +61,7 @@ func redactEngineLabels(d *state.NodeDescription) *state.NodeDescription {
 		return nil
 	}
 	shown := *d
-	shown.EngineLabels = sensitive.Labels(d.EngineLabels)
+	shown.EngineLabels = sensitive.MaskLabels(d.EngineLabels)
 	return &shown
 }
 

@@ -28,7 +28,7 @@ func TestWhatAFileHidesIsKnownAgain(t *testing.T) {
 		s.Hosts[0].Volumes = []state.Volume{{Name: "share", Looked: state.Present, Driver: "local", Labels: map[string]string{"api-key": marked}, Options: map[string]string{"o": "username=u,pass=" + marked}}}
 		cfg.Nodes[0].Labels = c.declared
 		before := cmp.Diff(nil, s)
-		file := Recorded(s)
+		file := RedactSecrets(s)
 		if cmp.Diff(nil, s) != before {
 			t.Fatalf("%s: the look was changed", name)
 		}

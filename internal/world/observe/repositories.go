@@ -114,15 +114,15 @@ func bare(raw string) string {
 	if err != nil {
 		return "(a URL that can't be read)"
 	}
-	u.User, u.RawQuery, u.ForceQuery, u.Fragment = repourl.Login(u), "", false, ""
+	u.User, u.RawQuery, u.ForceQuery, u.Fragment = repourl.DisplayableUser(u), "", false, ""
 	return u.String()
 }
 
 // Repositories looks at the declared repositories alone, sorted by name.
 func Repositories(ctx context.Context, cfg *schema.Config, o Options) []state.Repository {
 	l := &look{cfg: cfg, ports: ports{repository: openRepository}, o: o.withDefaults()}
-	s := &state.State{Repositories: parallel.Map(cfg.Repositories, parallel.All, func(r schema.Repository) state.Repository { return l.repository(ctx, r) })}
-	state.ShareDrills(s.Repositories)
+	s := &state.State{Repositories: parallel.Map(cfg.Repositories, parallel.Unlimited, func(r schema.Repository) state.Repository { return l.repository(ctx, r) })}
+	state.PropagateDrillResults(s.Repositories)
 	settle(s)
 	return s.Repositories
 }

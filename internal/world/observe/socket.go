@@ -55,7 +55,7 @@ func (l *look) ready(parent context.Context, m machine, r *row) bool {
 	ctx, cancel := moving(parent, max(l.o.HostTimeout, m.Patience()), m.Took)
 	defer cancel()
 	defer time.AfterFunc(l.o.HostTimeout, func() { l.slow(r.host.Name, m) }).Stop()
-	_, err := within(ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, m.Ready(ctx) })
+	_, err := within(ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, m.PrepareSocketRelay(ctx) })
 	if err != nil && parent.Err() == nil {
 		r.host.Engine = unready(r.host.Name, r.socket, err)
 	}

@@ -26,7 +26,7 @@ type failingLogs struct {
 	failures int
 }
 
-func (e *failingLogs) FileLogs(context.Context, func(string) bool, ...string) ([]engine.FileLog, error) {
+func (e *failingLogs) FindContainerLayerLogs(context.Context, func(string) bool, ...string) ([]engine.ContainerLayerLog, error) {
 	if e.failures--; e.failures >= 0 {
 		return nil, errors.New("the container is being removed")
 	}

@@ -146,7 +146,7 @@ func undamagedRaftReport(d state.SwarmDir) *state.RaftReport {
 func (l *look) readRaftLogs(ctx context.Context, hosts []*state.Host) map[*state.Host]*state.RaftReport {
 	logs := map[*state.Host]*state.RaftReport{}
 	read := func(h *state.Host) *state.RaftReport { return undamagedRaftReport(l.swarmDirWithRaftLog(ctx, *h)) }
-	for i, log := range parallel.Map(hosts, parallel.All, read) {
+	for i, log := range parallel.Map(hosts, parallel.Unlimited, read) {
 		logs[hosts[i]] = log
 	}
 	return logs

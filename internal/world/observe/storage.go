@@ -23,14 +23,14 @@ func (l *look) observeStorage(ctx context.Context, rows []row, s *state.State) {
 	for i := range rows {
 		h := &rows[i].host
 		if m, reached := l.ports.machine(h.Name); reached && measuresAsides {
-			wg.Go(func() { host.MeasureAsides(ctx, h.SetAsides, m.Sizes) })
+			wg.Go(func() { host.MeasureAsides(ctx, h.SetAsides, m.MeasureSizes) })
 		}
 	}
 	if !l.o.Storage {
 		return
 	}
-	listed := applications.NewestData(s.Cluster, s.OwnRepositories())
-	recorded := append(applications.RecordedPaths(s.Cluster, s.Repositories), l.o.Paths...)
+	listed := applications.NewestBackupSources(s.Cluster, s.OwnRepositories())
+	recorded := append(applications.SharedAndExcludedPaths(s.Cluster, s.Repositories), l.o.Paths...)
 	for i := range rows {
 		r := &rows[i]
 		// An engine asks the swarm for its cluster volumes, and waits a long time if the swarm has no leader.
@@ -58,14 +58,14 @@ func (l *look) observeHostStorage(
 ) {
 	call, cancel := moving(ctx, max(l.o.SwarmTimeout, l.o.HostTimeout), r.heard.time)
 	defer cancel()
-	storage, err := within(call, r.engine.Storage)
+	storage, err := within(call, r.engine.ListStorage)
 	m, reached := l.ports.machine(r.host.Name)
 	if err != nil || !reached {
 		return
 	}
 	r.host.Storage = &storage
 	l.addComposeProjectFiles(ctx, m, storage.Containers)
-	l.observePaths(ctx, m, &r.host, lists.AppendNew(applications.PathsToCheck(swarm, &r.host, backedUp), extraPaths...))
+	l.observePaths(ctx, m, &r.host, lists.AppendNew(applications.HostPathsToInspect(swarm, &r.host, backedUp), extraPaths...))
 	l.addSQLiteLogs(ctx, r.engine, &r.host)
 	if swarm == nil {
 		return
@@ -89,9 +89,9 @@ func (l *look) observePaths(ctx context.Context, m machine, h *state.Host, paths
 		}
 		r := l.inspectPathsWithRetry(ctx, m, paths)
 		h.Storage.Paths = append(h.Storage.Paths, r.Paths...)
-		h.Storage.Parents = lists.AppendNew(h.Storage.Parents, r.Parents...)
+		h.Storage.Parents = lists.AppendNew(h.Storage.Parents, r.NonRootParents...)
 		maps.Copy(h.Storage.Links, r.Links)
-		return lists.Filter(r.Nested, func(p string) bool { return applications.IsData(p, h.Engine.DataRoot) })
+		return lists.Filter(r.NestedMounts, func(p string) bool { return applications.IsDataPath(p, h.Engine.DataRoot) })
 	}
 	h.Storage.Links = map[string][]state.Link{}
 	nested := ask(paths)
@@ -112,10 +112,10 @@ func (l *look) inspectPathsWithRetry(ctx context.Context, m machine, paths []str
 	ask := func(timeout time.Duration) host.PathReport {
 		call, cancel := bounded(ctx, timeout)
 		defer cancel()
-		return m.Paths(call, paths)
+		return m.InspectPaths(call, paths)
 	}
 	isAnswered := func(p state.LocalPath) bool { return p.Kind != "" }
-	if report := ask(l.o.HostTimeout); report.HasMounts || slices.ContainsFunc(report.Paths, isAnswered) {
+	if report := ask(l.o.HostTimeout); report.HasMountTable || slices.ContainsFunc(report.Paths, isAnswered) {
 		return report
 	}
 	return ask(retryTimeoutFactor * l.o.HostTimeout)
@@ -162,7 +162,7 @@ func (l *look) measureDataWithoutBackup(ctx context.Context, m machine, h *state
 	}
 	call, cancel := bounded(ctx, l.o.SizeTime+measureGracePeriod)
 	defer cancel()
-	for path, size := range m.Sizes(call, paths, l.o.SizeTime) {
+	for path, size := range m.MeasureSizes(call, paths, l.o.SizeTime) {
 		if to := sizes[path]; to != nil {
 			*to = size
 		}

@@ -25,7 +25,7 @@ func applicationsAfterRecovery(all *api.StoreSnapshot, servers []string) []state
 		tasks = append(tasks, task)
 	}
 	list := swarmobjects.Applications(objects(&api.StoreSnapshot{Services: all.Services}).Services, tasks)
-	state.MarkServers(list, servers)
+	state.MarkDatabaseServers(list, servers)
 	for i := range list {
 		a := &list[i]
 		a.Finished = a.HasEnded() && !a.IsJob()

@@ -67,7 +67,7 @@ func savedBy(ctx context.Context, read func(context.Context, string) (*survivor,
 func content(all *api.StoreSnapshot) state.Store {
 	c := state.Store{Nodes: map[string]state.StoreNode{}, Services: []state.StoreService{}, Tasks: []state.Task{}, Applications: applicationsAfterRecovery(all, nil)}
 	for _, cluster := range all.Clusters {
-		c.RecordLabels = statemgr.Labels(cluster.Spec.Annotations.Labels)
+		c.RecordLabels = statemgr.FilterLabels(cluster.Spec.Annotations.Labels)
 	}
 	for _, n := range all.Nodes {
 		node := state.StoreNode{Addr: n.Status.Addr, IsInactive: n.Spec.Availability != api.NodeAvailabilityActive}
@@ -145,7 +145,7 @@ func sharedPlace(m api.Mount) (state.Mount, bool) {
 // ownOfHost tells of a path that is the kernel's or the running system's and so no
 // other host's.
 func ownOfHost(path string) bool {
-	return slices.ContainsFunc([]string{"/proc", "/sys", "/dev", "/run", "/var/run"}, func(own string) bool { return state.Within(path, own) })
+	return slices.ContainsFunc([]string{"/proc", "/sys", "/dev", "/run", "/var/run"}, func(own string) bool { return state.IsPathWithin(path, own) })
 }
 
 func taskOf(t *api.Task) state.Task {

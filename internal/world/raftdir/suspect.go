@@ -146,13 +146,13 @@ func fewerObjects(r state.RaftReport, base []state.Backup) string {
 		return ""
 	}
 	services := words.Count(r.Objects.Services, "service", "services")
-	return fmt.Sprintf(state.CountDoubt+"%s, backup %s held %d", services, b.ID, b.Raft.Objects.Services)
+	return fmt.Sprintf(state.CountSuspicionPrefix+"%s, backup %s held %d", services, b.ID, b.Raft.Objects.Services)
 }
 
 func fewerNodes(r state.RaftReport, base []state.Backup) string {
 	b := newest(base)
-	if was, is := b.Raft.Objects.Nodes, r.Objects.Nodes; state.HasCollapsed(was, is) {
-		return fmt.Sprintf(state.CountDoubt+"%s, backup %s held %d", words.Count(is, "node", "nodes"), b.ID, was)
+	if was, is := b.Raft.Objects.Nodes, r.Objects.Nodes; state.HasCountCollapsed(was, is) {
+		return fmt.Sprintf(state.CountSuspicionPrefix+"%s, backup %s held %d", words.Count(is, "node", "nodes"), b.ID, was)
 	}
 	return ""
 }

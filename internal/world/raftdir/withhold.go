@@ -52,7 +52,7 @@ func (w Withheld) concerned(services []*api.Service) []*api.Service {
 			return true
 		}
 		return !slices.Contains(w.Services, s.Spec.Annotations.Name) && !slices.ContainsFunc(mountsOf(s), func(m api.Mount) bool {
-			standsFor := func(name string) bool { return state.SourceMatches(m.Source, name) }
+			standsFor := func(name string) bool { return state.MountSourceMatches(m.Source, name) }
 			if m.Type == api.MountTypeVolume && slices.ContainsFunc(w.Volumes, standsFor) {
 				return true
 			}
@@ -69,7 +69,7 @@ func mountsOf(s *api.Service) []api.Mount {
 	}
 	mounts := slices.Clone(c.Mounts)
 	for i := range mounts {
-		mounts[i].Source = state.FillService(mounts[i].Source, s.ID, s.Spec.Annotations.Name, s.Spec.Annotations.Labels)
+		mounts[i].Source = state.ExpandServiceTemplate(mounts[i].Source, s.ID, s.Spec.Annotations.Name, s.Spec.Annotations.Labels)
 	}
 	return mounts
 }
@@ -94,7 +94,7 @@ func (w Withheld) sees(source string, readOnly bool, names map[string][]string) 
 	}
 	source = path.Clean(source)
 	return slices.ContainsFunc(append(names[source], source), func(name string) bool {
-		return slices.ContainsFunc(w.Paths, func(p string) bool { return state.Within(name, p) || !readOnly && state.Within(p, name) })
+		return slices.ContainsFunc(w.Paths, func(p string) bool { return state.IsPathWithin(name, p) || !readOnly && state.IsPathWithin(p, name) })
 	})
 }
 

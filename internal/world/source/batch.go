@@ -44,9 +44,9 @@ type batch struct {
 	helperPath      string // helperPath is the path of the helper binary on the host.
 	helper          *helperClient
 	resticRepo      *repository.Incremental
-	earlierBackups  repository.Earlier
+	earlierBackups  repository.RecentBackups
 	// listDatabaseServers lists the host's database servers, and caches the result.
-	listDatabaseServers func() (host.Databases, error)
+	listDatabaseServers func() (host.DatabaseReport, error)
 	progress            func(ports.StoreProgress)
 	items               []*batchItem
 	// rendezvous synchronises pauses with other nodes. Only a node's first batch has one.
@@ -153,8 +153,8 @@ func (b *batch) store(ctx context.Context, first ports.DataRequest) (err error) 
 	if err := b.openResticRepository(ctx, repo); err != nil {
 		return err
 	}
-	b.resticRepo.IsDirect = first.Direct
-	b.resticRepo.IsOneOfMany = first.SideBySide
+	b.resticRepo.HostUploadsDirectly = first.Direct
+	b.resticRepo.OtherHostsUploadConcurrently = first.SideBySide
 	composition, err := b.readSources(ctx)
 	if err == nil && len(composition.Folders) > 0 {
 		err = b.commitSnapshot(ctx, first.ID, composition)
@@ -169,17 +169,17 @@ func (b *batch) store(ctx context.Context, first ports.DataRequest) (err error) 
 // openResticRepository opens the node's restic repository with the password that is stored on the host, and loads the
 // earlier backups. If the host has no password yet, open gives it one.
 func (b *batch) openResticRepository(ctx context.Context, repo *repository.Repository) error {
-	name := repo.PasswordName(b.node)
-	password, err := b.host.ResticPassword(ctx, b.machineID, name, "")
+	name := repo.HostPasswordFileName(b.node)
+	password, err := b.host.EnsureResticPassword(ctx, b.machineID, name, "")
 	if err == nil && password == "" {
-		names := append([]string{b.node}, b.access.Predecessors(b.node)...)
-		password, err = b.host.ResticPassword(ctx, b.machineID, name, repo.Password(ctx, names...))
+		names := append([]string{b.node}, b.access.ReplacedNodeNames(b.node)...)
+		password, err = b.host.EnsureResticPassword(ctx, b.machineID, name, repo.ReuseOrCreateResticPassword(ctx, names...))
 	}
 	if err == nil {
 		b.resticRepo, err = repo.OpenIncremental(ctx, b.node, password)
 	}
 	if err == nil {
-		b.earlierBackups, err = b.resticRepo.Earlier(ctx)
+		b.earlierBackups, err = b.resticRepo.LoadRecentBackups(ctx)
 	}
 	return err
 }
@@ -189,7 +189,7 @@ func (b *batch) openResticRepository(ctx context.Context, repo *repository.Repos
 func (b *batch) readSources(ctx context.Context) (c *restic.Composition, err error) {
 	defer b.backgroundTasks.Wait()
 	defer close(b.readingDone)
-	b.listDatabaseServers = sync.OnceValues(func() (host.Databases, error) { return b.host.Databases(ctx, "") })
+	b.listDatabaseServers = sync.OnceValues(func() (host.DatabaseReport, error) { return b.host.FindDatabases(ctx, "") })
 	if slices.ContainsFunc(b.items, func(it *batchItem) bool { return usesDatabaseMethods(it.req) }) {
 		// Start the lookup while the helper starts. Each item that needs the result gets the error.
 		b.backgroundTasks.Go(func() { _, _ = b.listDatabaseServers() })
@@ -225,7 +225,7 @@ func (b *batch) readSources(ctx context.Context) (c *restic.Composition, err err
 	counting.Go(func() { parallel.Each(trees, maxConcurrentSources, count) })
 	c = &restic.Composition{Host: b.node, Time: b.access.Now().UTC()}
 	if hasCopies {
-		c.Copies, err = b.runResticOnChangedFiles(ctx)
+		c.ChangedFilesSnapshot, err = b.runResticOnChangedFiles(ctx)
 	}
 	counting.Wait()
 	if err != nil {
@@ -290,7 +290,7 @@ func (b *batch) locateAndKeepMounted(ctx context.Context, it *batchItem) error {
 }
 
 // tarEntryOverhead is the average overhead of one entry in a tar archive: its headers and half a block of padding.
-const tarEntryOverhead = state.EntryBytes
+const tarEntryOverhead = state.EntryOverheadBytes
 
 // startTrackingChanges asks the helper to record the state of an item's files and to track their changes. The item is
 // then stored as a tree, which restic reads file by file.
@@ -306,7 +306,7 @@ func (b *batch) startTrackingChanges(
 		return a.Observed, it.wrapError(err)
 	}
 	it.isReadFileByFile = true
-	it.folder.Holds = path.Base(a.Observed.Path)
+	it.folder.RequiredEntry = path.Base(a.Observed.Path)
 	it.result.Apart = a.Observed.Apart
 	d.File = a.Observed.IsFile
 	d.Estimated = true
@@ -346,7 +346,7 @@ func (b *batch) collectChangedFiles(ctx context.Context) (hasCopies bool, _ erro
 		it.recordSize(tree.Size)
 		for _, e := range tree.Changes {
 			if !it.result.Data.File {
-				e.Path = path.Join(it.folder.Holds, e.Path)
+				e.Path = path.Join(it.folder.RequiredEntry, e.Path)
 			}
 			it.folder.Changes = append(it.folder.Changes, e)
 			if e.Copy != "" {
@@ -376,11 +376,11 @@ func (b *batch) commitSnapshot(ctx context.Context, id string, c *restic.Composi
 	}
 	for i, it := range b.healthyItems() {
 		switch made := c.Folders[i]; {
-		case made.IsAbsent:
+		case made.WasOmitted:
 			it.err = it.wrapError(errors.New("restic has not stored it"))
-		case made.Lacks != "" && it.maxPause() > 0 && !it.result.Data.Disturbed:
+		case made.MissingPath != "" && it.maxPause() > 0 && !it.result.Data.Disturbed:
 			it.markInconsistent(fmt.Errorf("%s was moved away and back while it was read, and is not in the copy",
-				made.Lacks))
+				made.MissingPath))
 		}
 		it.fileStats.applyTo(&it.result.Data)
 		it.result.Object = object

@@ -30,11 +30,11 @@ func (b *batch) runResticOnSources(ctx context.Context) error {
 	for _, it := range waiting {
 		it.walOwnerFolders = laidOut.WithoutWAL[it.folder.Name]
 	}
-	parent := b.earlierBackups.Parent(lists.Map(waiting, func(it *batchItem) state.BackupData { return it.req.Source }))
+	parent := b.earlierBackups.BestParentSnapshot(lists.Map(waiting, func(it *batchItem) state.BackupData { return it.req.Source }))
 	// An open PostgreSQL backup can't build on the snapshot of an interrupted run, because that snapshot does not mark
 	// the files that changed during the run.
 	if len(b.itemsWithPostgresBackup()) == 0 {
-		parent = cmp.Or(parent, b.resticRepo.Parent)
+		parent = cmp.Or(parent, b.resticRepo.ParentSnapshotID)
 	}
 	snapshot, unread, err := b.runRestic(ctx, parent)
 	if err != nil {
@@ -53,7 +53,7 @@ func (b *batch) runResticOnSources(ctx context.Context) error {
 	if len(unread) == 0 {
 		return nil
 	}
-	paths := lists.Map(unread, func(u restic.Unread) string { return u.Path })
+	paths := lists.Map(unread, func(u restic.UnreadableFile) string { return u.Path })
 	located, err := b.helper.call(ctx, helperRequest{Locate: paths})
 	for i, at := range located.Located {
 		switch n := slices.Index(folderNames(waiting), at.Folder); {
@@ -72,7 +72,7 @@ func (b *batch) runResticOnSources(ctx context.Context) error {
 
 // wasRemovedDuringRead reports whether restic missed a file because the file vanished. If restic gives no cause, any
 // change to the file counts as such.
-func wasRemovedDuringRead(unread restic.Unread, at unreadFileLocation) bool {
+func wasRemovedDuringRead(unread restic.UnreadableFile, at unreadFileLocation) bool {
 	if unread.HasVanished() {
 		return true
 	}
@@ -95,33 +95,33 @@ func (b *batch) runResticOnChangedFiles(ctx context.Context) (string, error) {
 
 // runRestic runs the host's restic on the paths that the helper has prepared. It returns the ID of the snapshot, and
 // the files that restic could not read.
-func (b *batch) runRestic(ctx context.Context, parent string) (snapshot string, unread []restic.Unread, err error) {
-	report := restic.Report{Progress: b.newProgressCallback()}
-	snapshot, err = b.serveRepository(ctx, parent, func(ctx context.Context, link host.ResticLink) error {
-		backup := host.ResticBackup{MachineID: b.machineID, From: b.helper.workDir, Parent: parent, Lines: report.Line}
-		isIncomplete, err := b.host.BackUp(ctx, backup, link)
+func (b *batch) runRestic(ctx context.Context, parent string) (snapshot string, unread []restic.UnreadableFile, err error) {
+	report := restic.BackupReport{Progress: b.newProgressCallback()}
+	snapshot, err = b.serveRepository(ctx, parent, func(ctx context.Context, link host.ResticConnection) error {
+		backup := host.ResticBackup{MachineID: b.machineID, HelperDir: b.helper.workDir, ParentSnapshot: parent, HandleLine: report.ParseLine}
+		isIncomplete, err := b.host.RunResticBackup(ctx, backup, link)
 		switch {
 		case report.Failure != "":
 			return errors.New(report.Failure)
-		case isIncomplete && len(report.Unread) == 0:
+		case isIncomplete && len(report.UnreadableFiles) == 0:
 			return errors.New("restic has not read all files, and gave no reason")
 		}
 		return err
 	})
-	return snapshot, report.Unread, err
+	return snapshot, report.UnreadableFiles, err
 }
 
 // serveRepository serves the repository to the restic process that run starts, and returns the ID of the one snapshot
 // that the process may add.
 func (b *batch) serveRepository(
-	ctx context.Context, parent string, run func(context.Context, host.ResticLink) error,
+	ctx context.Context, parent string, run func(context.Context, host.ResticConnection) error,
 ) (string, error) {
 	b.resticMu.Lock()
 	defer b.resticMu.Unlock()
-	s, err := b.resticRepo.Serve(ctx, parent, func(ctx context.Context, password string, conn io.ReadWriter) error {
-		link := host.ResticLink{Password: password, Conn: conn}
-		if b.resticRepo.IsOneOfMany {
-			link.Connections = restic.PacksPerHost
+	s, err := b.resticRepo.ServeBackup(ctx, parent, func(ctx context.Context, password string, conn io.ReadWriter) error {
+		link := host.ResticConnection{Password: password, Conn: conn}
+		if b.resticRepo.OtherHostsUploadConcurrently {
+			link.MaxConnections = restic.ConcurrentPacksPerHost
 		}
 		return run(ctx, link)
 	})

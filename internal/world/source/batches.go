@@ -42,8 +42,8 @@ func (r *Reader) storeIncremental(
 }
 
 func newItem(req ports.DataRequest) *batchItem {
-	name := repository.Folder(req.Source)
-	return &batchItem{req: req, result: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, From: name}}
+	name := repository.SnapshotFolderName(req.Source)
+	return &batchItem{req: req, result: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, SnapshotDir: name}}
 }
 
 // storeBatches stores the items in batches, and sets each item's result. Most items share one batch. A volume that is
@@ -60,7 +60,7 @@ func (r *Reader) storeBatches(ctx context.Context, items []*batchItem, rendezvou
 		}
 	}
 	var bytes int64
-	batches := words.Alike(readable, func(it *batchItem) string { return strconv.Itoa(batchOf[it.req.Moment]) })
+	batches := words.GroupBy(readable, func(it *batchItem) string { return strconv.Itoa(batchOf[it.req.Moment]) })
 	slices.SortStableFunc(batches, func(a, b []*batchItem) int {
 		return batchOf[a[0].req.Moment] - batchOf[b[0].req.Moment]
 	})

@@ -34,15 +34,15 @@ func (r *Reader) MemoryServer(node, name string, server state.LocalDatabase) *Me
 	return &MemoryServer{Name: name, reader: r, node: node, server: server}
 }
 
-// Save makes the server write its data to disk and block further writes, since clients that are not being stopped may
+// SaveAndBlockWrites makes the server write its data to disk and block further writes, since clients that are not being stopped may
 // still send some.
-func (m *MemoryServer) Save(ctx context.Context) error {
+func (m *MemoryServer) SaveAndBlockWrites(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, memorySaveTimeout)
 	defer cancel()
-	var started engine.Started
-	err := m.reader.access.OnEngine(ctx, m.node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+	var started engine.ContainerLaunchInfo
+	err := m.reader.access.WithEngineClient(ctx, m.node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
 		if m.daemonTimeBeforeSave, err = c.SystemTime(ctx); err == nil {
-			started, err = c.Started(ctx, m.server.Container)
+			started, err = c.InspectLaunchInfo(ctx, m.server.Container)
 		}
 		return err
 	})
@@ -56,37 +56,37 @@ func (m *MemoryServer) Save(ctx context.Context) error {
 	return m.lostWritesError(err)
 }
 
-// End waits until the Docker daemon signals the container to stop, and then shuts down a server that Save has saved. A
+// ShutDownWhenSignalled waits until the Docker daemon signals the container to stop, and then shuts down a server that Save has saved. A
 // server that runs under a shell never gets the signal, so the daemon would wait for the whole grace period. A server
 // that exited any earlier would be restarted.
-func (m *MemoryServer) End(ctx context.Context) error {
+func (m *MemoryServer) ShutDownWhenSignalled(ctx context.Context) error {
 	if m.savedAt.IsZero() {
 		return nil
 	}
-	err := m.reader.access.OnEngine(ctx, m.node, engineReadTimeout, func(ctx context.Context, c *engine.Client) error {
-		return c.AwaitSignal(ctx, m.server.Container, m.daemonTimeBeforeSave)
+	err := m.reader.access.WithEngineClient(ctx, m.node, engineReadTimeout, func(ctx context.Context, c *engine.Client) error {
+		return c.AwaitSignalOrExit(ctx, m.server.Container, m.daemonTimeBeforeSave)
 	})
 	if err == nil {
 		_ = m.execInContainer(ctx, m.login.ShutdownCommand()) // The command is killed with its container.
 	}
-	if err != nil || time.Since(m.savedAt) > database.WriteBlock {
+	if err != nil || time.Since(m.savedAt) > database.WriteBlockDuration {
 		return m.lostWritesError(errors.New("it was not seen to stop while its writes were blocked"))
 	}
 	return nil
 }
 
-// Unblock lets the server accept writes again, in case it is not stopped after all.
-func (m *MemoryServer) Unblock(ctx context.Context) error {
+// UnblockWrites lets the server accept writes again, in case it is not stopped after all.
+func (m *MemoryServer) UnblockWrites(ctx context.Context) error {
 	if m.login == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	return m.execInContainer(ctx, m.login.UnblockCommand())
+	return m.execInContainer(ctx, m.login.UnblockWritesCommand())
 }
 
 func (m *MemoryServer) execInContainer(ctx context.Context, command []string) error {
-	e := engine.Exec{Args: command, Env: m.login.Env, Stdout: io.Discard}
+	e := engine.ExecRequest{Args: command, Env: m.login.Env, Stdout: io.Discard}
 	_, err := m.reader.execInDatabaseContainer(ctx, m.node, m.server, e)
 	return err
 }

@@ -17,18 +17,18 @@ import (
 // surveyDatabase asks a database server what its copy will lack, and records the answer in db. A failure is an error
 // only if the database's own tool makes the copy, because a copy during a pause needs no shell in the container.
 func (r *Reader) surveyDatabase(ctx context.Context, node string, db *foundDatabase) error {
-	kind := database.Named(db.Kind)
+	kind := database.KindByName(db.Kind)
 	if kind.Omissions == nil || db.Method == state.ByReading {
 		return nil
 	}
 	var output strings.Builder
-	e := engine.Exec{Args: kind.SurveyCommand(db.server.Directory), Stdout: &output}
+	e := engine.ExecRequest{Args: kind.SurveyCommand(db.server.Directory), Stdout: &output}
 	_, err := r.execInDatabaseContainer(ctx, node, db.server, e)
 	if err != nil && db.IsByTool() {
 		return err
 	}
 	db.survey = kind.ParseSurvey(output.String(), db.Method)
-	db.Lacks = db.survey.Words()
+	db.Lacks = db.survey.DescribeOmissions()
 	db.Libraries = db.survey.Libraries
 	db.Role = db.survey.Role
 	return nil

@@ -22,14 +22,14 @@ var errKilled = errors.New("its container has ended, or its tools were killed, a
 // execInDatabaseContainer runs a command in a database server's container, as the server's user. It returns the
 // beginning of the command's standard error as one line.
 func (r *Reader) execInDatabaseContainer(
-	ctx context.Context, node string, server state.LocalDatabase, e engine.Exec,
+	ctx context.Context, node string, server state.LocalDatabase, e engine.ExecRequest,
 ) (stderrText string, err error) {
-	var stderr Head
+	var stderr HeadBuffer
 	e.Container = server.Container
 	e.User = server.User
 	e.Stderr = &stderr
-	var failed error // This error bypasses OnEngine, so that its message does not name the node.
-	err = r.access.OnEngine(ctx, node, engineReadTimeout, func(ctx context.Context, c *engine.Client) error {
+	var failed error // This error bypasses WithEngineClient, so that its message does not name the node.
+	err = r.access.WithEngineClient(ctx, node, engineReadTimeout, func(ctx context.Context, c *engine.Client) error {
 		status, err := c.Exec(ctx, e)
 		stderrText = strings.Join(strings.Fields(stderr.String()), " ")
 		switch status {
@@ -47,30 +47,30 @@ func (r *Reader) execInDatabaseContainer(
 }
 
 // copyAttempt returns the facts about the database's current copy method that determine the fallback after a failure.
-func (db foundDatabase) copyAttempt() database.Attempt {
-	return database.Attempt{Method: db.Method, Containers: db.writerContainers, IsSpread: db.server.Spread}
+func (db foundDatabase) copyAttempt() database.CopyAttempt {
+	return database.CopyAttempt{Method: db.Method, Containers: db.writerContainers, HasFilesOutsideDataDirectory: db.server.Spread}
 }
 
 // copyWithDatabaseTool runs a database's own backup tool, and writes the resulting tar entries to out, under the
 // database's directory in the source.
 func (r *Reader) copyWithDatabaseTool(ctx context.Context, node string, db foundDatabase, out EntryWriter) error {
-	kind := database.Named(db.Kind)
+	kind := database.KindByName(db.Kind)
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
 	archive, sent := io.Pipe()
 	defer func() { _ = archive.Close() }()
 	go func() {
-		stderrText, err := r.execInDatabaseContainer(call, node, db.server, engine.Exec{
-			Stdout: sent, KeepsStdin: true, IsStreamed: true, Args: kind.CopyCommand(db.server.Directory),
+		stderrText, err := r.execInDatabaseContainer(call, node, db.server, engine.ExecRequest{
+			Stdout: sent, KeepsStdinOpen: true, IsStreamed: true, Args: kind.CopyCommand(db.server.Directory),
 		})
-		if errors.Is(err, errKilled) && kind.Tool.UsesScratch {
+		if errors.Is(err, errKilled) && kind.Tool.UsesScratchDirectory {
 			// The Docker daemon keeps the files of a container that has exited, so remove the tool's scratch files. A
 			// failure to do so does not affect the backup.
-			_ = r.access.OnEngine(call, node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
-				return c.Discard(ctx, db.server.Container, database.Scratch, db.server.User)
+			_ = r.access.WithEngineClient(call, node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
+				return c.DiscardContainerDirectory(ctx, db.server.Container, database.ScratchDirectory, db.server.User)
 			})
 		}
-		if err == nil && !strings.HasSuffix(stderrText, database.WholeMark) {
+		if err == nil && !strings.HasSuffix(stderrText, database.CopyCompleteMarker) {
 			err = errors.New(cmp.Or(stderrText, "the tool has failed"))
 		}
 		_ = sent.CloseWithError(err)
@@ -84,15 +84,15 @@ func (r *Reader) copyWithDatabaseTool(ctx context.Context, node string, db found
 
 // copyToolArchive copies the entries of a tool's archive to out, under dir. It returns an error if the archive lacks a
 // file that the server needs to start, even if the tool has reported success.
-func copyToolArchive(tool database.Tool, out EntryWriter, archive io.Reader, dir string) error {
-	missing := slices.Clone(tool.Parts)
-	err := CopyEntries(out, archive, func(name string) string {
+func copyToolArchive(tool database.BackupTool, out EntryWriter, archive io.Reader, dir string) error {
+	missing := slices.Clone(tool.RequiredFiles)
+	err := CopyTarEntries(out, archive, func(name string) string {
 		name = path.Clean(name)
 		missing = slices.DeleteFunc(missing, func(pattern string) bool {
 			matches, _ := path.Match(pattern, name)
 			return matches
 		})
-		if name == "." || name == tool.Omits {
+		if name == "." || name == tool.DiscardedFile {
 			return ""
 		}
 		return dir + "/" + name
@@ -119,9 +119,9 @@ func (t fixedTimeTarWriter) WriteHeader(h *tar.Header) error {
 	return t.Writer.WriteHeader(h)
 }
 
-// CopyEntries copies the entries of a tar archive to out, under the names that rename returns. It skips an entry if
+// CopyTarEntries copies the entries of a tar archive to out, under the names that rename returns. It skips an entry if
 // rename returns "". It reads the archive to EOF, so that an error from the archive's producer is not missed.
-func CopyEntries(out EntryWriter, archive io.Reader, rename func(string) string) error {
+func CopyTarEntries(out EntryWriter, archive io.Reader, rename func(string) string) error {
 	in := tar.NewReader(archive)
 	buffer := make([]byte, 256<<10)
 	for {
@@ -150,28 +150,28 @@ func CopyEntries(out EntryWriter, archive io.Reader, rename func(string) string)
 // saveMemoryToDisk makes a server write its in-memory data to disk, and returns the method by which the server's files
 // are then copied.
 func (r *Reader) saveMemoryToDisk(ctx context.Context, node string, db foundDatabase) (method string, err error) {
-	var answer Head
+	var answer HeadBuffer
 	if db.onlySavesOnRequest() {
-		e := engine.Exec{Args: database.Named(db.Kind).SaverCommand(db.mountTargets), Stdout: &answer}
+		e := engine.ExecRequest{Args: database.KindByName(db.Kind).SaverCommand(db.mountTargets), Stdout: &answer}
 		_, err = r.execInDatabaseContainer(ctx, node, db.server, e)
 		return state.BySnapshot, err
 	}
 	login := r.findLogin(ctx, node, db.server, db.containerInfo)
-	e := engine.Exec{Args: login.SnapshotCommand(), Env: login.Env, Stdout: &answer}
+	e := engine.ExecRequest{Args: login.SnapshotCommand(), Env: login.Env, Stdout: &answer}
 	_, err = r.execInDatabaseContainer(ctx, node, db.server, e)
-	return database.MethodOfAnswer(answer.String()), err
+	return database.MethodFromSnapshotOutput(answer.String()), err
 }
 
 // findLogin finds a server's address and password in its container's command line, environment and configuration files.
 func (r *Reader) findLogin(
-	ctx context.Context, node string, server state.LocalDatabase, started engine.Started,
+	ctx context.Context, node string, server state.LocalDatabase, started engine.ContainerLaunchInfo,
 ) *database.Login {
 	readFile := func(name string) string {
 		var content strings.Builder
-		e := engine.Exec{Args: database.ReadCommand(name), Stdout: &content}
+		e := engine.ExecRequest{Args: database.ReadFileCommand(name), Stdout: &content}
 		_, _ = r.execInDatabaseContainer(ctx, node, server, e)
 		return content.String()
 	}
-	return database.Named(server.Kind).Login(database.Container{Command: started.Command, Env: started.Env,
-		Directory: server.Directory, Title: server.Title, Addresses: server.Addresses, ReadFile: readFile})
+	return database.KindByName(server.Kind).Login(database.Container{Command: started.Command, Env: started.Env,
+		DataDirectory: server.Directory, ProcessTitle: server.Title, ListenAddresses: server.Addresses, ReadFile: readFile})
 }

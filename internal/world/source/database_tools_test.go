@@ -23,7 +23,7 @@ func TestAnIncompleteBaseBackupIsRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := copyToolArchive(database.Named(database.PostgreSQL).Tool, tar.NewWriter(io.Discard), &archive, "."); (err == nil) != (count == len(whole)) {
+		if err := copyToolArchive(database.KindByName(database.PostgreSQL).Tool, tar.NewWriter(io.Discard), &archive, "."); (err == nil) != (count == len(whole)) {
 			t.Errorf("with %v: %v", whole[:count], err)
 		}
 	}

@@ -28,8 +28,8 @@ import (
 const (
 	// databasePauseLimit is how long containers may stay paused while a database's files are copied.
 	databasePauseLimit = 30 * time.Second
-	// MostPaused is the largest number of bytes that requeen tries to copy while containers are paused.
-	MostPaused = 8 << 30
+	// MaxPausedCopyBytes is the largest number of bytes that requeen tries to copy while containers are paused.
+	MaxPausedCopyBytes = 8 << 30
 	// maxSQLiteFiles is the largest number of SQLite files that are copied individually during a pause. If a source has
 	// more, the whole source is copied during the pause.
 	maxSQLiteFiles = 200
@@ -39,7 +39,7 @@ const (
 type foundDatabase struct {
 	state.Database
 	server        state.LocalDatabase // server is the running server. It is empty for SQLite.
-	containerInfo engine.Started
+	containerInfo engine.ContainerLaunchInfo
 	survey        database.Survey
 	// paths lists the database's files and directories, relative to the source.
 	paths           []string
@@ -59,7 +59,7 @@ type databaseCopyError struct {
 }
 
 func (e *databaseCopyError) Error() string {
-	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), database.MethodWords(e.db.Method), errorDetail(e.err))
+	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), database.DescribeCopyMethod(e.db.Method), errorDetail(e.err))
 }
 
 // errorDetail returns an error's message. If a guard on the host has refused, errorDetail returns only the detail,
@@ -86,9 +86,9 @@ func (r *Reader) storeWithDatabases(
 			return nil, false, err
 		}
 		list, isIdle, err := r.databasesFromScan(ctx, req, place, found)
-		markers = found.Markers
+		markers = found.MarkerFiles
 		foundStores = findFileStores(found, list, req.Source.Exclude)
-		began = cmp.Or(began, found.At)
+		began = cmp.Or(began, found.SearchedAt)
 		if err == nil {
 			list, err = r.appendBusyFileStores(ctx, req, place, list, foundStores, began)
 		}
@@ -160,7 +160,7 @@ func (r *Reader) storeWithMethodFallback(
 // fallBackAfterFailure switches db to its fallback method if failed is the same database.
 func (db *foundDatabase) fallBackAfterFailure(failed foundDatabase) {
 	if db.Kind == failed.Kind && db.Name == failed.Name {
-		db.Method = db.copyAttempt().MethodAfter(failed.copyAttempt())
+		db.Method = db.copyAttempt().FallbackMethod(failed.copyAttempt())
 	}
 }
 
@@ -205,12 +205,12 @@ func (r *Reader) findDatabases(
 // scanForDatabases asks the host for the database servers and database files in a volume or directory.
 func (r *Reader) scanForDatabases(
 	ctx context.Context, d state.BackupData, place dataLocation,
-) (found host.Databases, _ error) {
+) (found host.DatabaseReport, _ error) {
 	h, err := r.access.Host(d.Node)
 	if err != nil {
 		return found, err
 	}
-	if found, err = h.Databases(ctx, place.path); err != nil {
+	if found, err = h.FindDatabases(ctx, place.path); err != nil {
 		err = fmt.Errorf("%s: it is not known whether %s holds a database: %w", d.Node, d.ID(), err)
 	}
 	return found, err
@@ -220,23 +220,23 @@ func (r *Reader) scanForDatabases(
 // the containers that write to them. isIdle reports that the source contains database files on which no recognised
 // server is running.
 func (r *Reader) databasesFromScan(
-	ctx context.Context, req ports.DataRequest, place dataLocation, found host.Databases,
+	ctx context.Context, req ports.DataRequest, place dataLocation, found host.DatabaseReport,
 ) (list []foundDatabase, isIdle bool, err error) {
 	d := req.Source
 	servers := slices.DeleteFunc(slices.Clone(found.Servers), func(s state.LocalDatabase) bool {
 		return s.In(found.Directory) == "" || host.IsExcluded(s.In(found.Directory), d.Exclude)
 	})
-	files := slices.DeleteFunc(slices.Clone(found.SQLite), func(file string) bool {
+	files := slices.DeleteFunc(slices.Clone(found.SQLiteFiles), func(file string) bool {
 		return file == "." || host.IsExcluded(file, d.Exclude)
 	})
-	isIdle = len(found.Markers) > 0 && len(servers) == 0
+	isIdle = len(found.MarkerFiles) > 0 && len(servers) == 0
 	outside, err := r.databasesWithWritesElsewhere(ctx, req, place, found)
 	if err != nil || len(servers)+len(files) == 0 {
 		return outside, isIdle, err
 	}
-	err = r.access.OnEngine(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
+	err = r.access.WithEngineClient(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
 		for _, s := range servers {
-			started, err := c.Started(ctx, s.Container)
+			started, err := c.InspectLaunchInfo(ctx, s.Container)
 			if err != nil {
 				return err
 			}
@@ -256,7 +256,7 @@ func (r *Reader) databasesFromScan(
 		}
 		if len(users) > 0 {
 			db := newSQLiteDatabase(files, users, len(servers) == 0)
-			started, _ := c.Started(ctx, users[0].Name) // Only a drill needs the image.
+			started, _ := c.InspectLaunchInfo(ctx, users[0].Name) // Only a drill needs the image.
 			db.Image = started.Image
 			list = append(list, db)
 		}
@@ -355,7 +355,7 @@ func (r *Reader) tryStoreWithDatabases(
 // excludePatterns returns the patterns that exclude the database's files when the rest of its source is read.
 func (db foundDatabase) excludePatterns() (list []string) {
 	for _, p := range db.paths {
-		pattern := host.LiteralPattern(path.Join("/", p))
+		pattern := host.EscapeGlob(path.Join("/", p))
 		if isDirectory := db.Kind != state.SQLite || p == "."; isDirectory {
 			pattern = path.Join(pattern, "*")
 		}
@@ -372,7 +372,7 @@ func (r *Reader) writeDatabases(
 	out := tar.NewWriter(buffered)
 	for _, db := range list {
 		var entries EntryWriter = out
-		if tool, _ := database.ToolOf(db.Method); req.Incremental && tool.UsesScratch {
+		if tool, _ := database.BackupToolForMethod(db.Method); req.Incremental && tool.UsesScratchDirectory {
 			entries = fixedTimeTarWriter{out}
 		}
 		var err error
@@ -401,15 +401,15 @@ func (r *Reader) copyWhilePaused(
 	if err != nil {
 		return err
 	}
-	archive, err := h.OpenPaused(ctx, req.Host.MachineID, host.PausedCopy{
+	archive, err := h.OpenPausedCopy(ctx, req.Host.MachineID, host.PausedCopy{
 		Directory: place.path, Paths: db.paths, Exclude: req.Source.Exclude,
-		Containers: db.writerContainers, Limit: databasePauseLimit, MostBytes: MostPaused,
+		Containers: db.writerContainers, MaxPause: databasePauseLimit, MaxBytes: MaxPausedCopyBytes,
 	})
 	if err != nil {
 		return err
 	}
 	empty := errors.New("none of its files was copied")
-	err = CopyEntries(out, archive, func(name string) string {
+	err = CopyTarEntries(out, archive, func(name string) string {
 		empty = nil
 		return name
 	})

@@ -33,17 +33,17 @@ func (r *Reader) storeDump(
 	err = r.WithDump(ctx, d.Node, d.Dump, func(dump io.Reader) (err error) {
 		pieces, sent := io.Pipe()
 		defer func() { _ = pieces.Close() }()
-		go func() { _ = sent.CloseWithError(archive.WritePieces(sent, dump, d.TakenAt)) }()
+		go func() { _ = sent.CloseWithError(archive.WriteDumpAsTar(sent, dump, d.TakenAt)) }()
 		listed := archive.NewListing(pieces)
 		out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) {
 			progress(ports.StoreProgress{Stage: StageData, Bytes: n})
 		})
 		if err != nil {
-			listed.GiveUp()
+			listed.Abort()
 			return err
 		}
 		d.Object = out.Object.Name
-		d.Files, d.Bytes, err = listed.End()
+		d.Files, d.Bytes, err = listed.Finish()
 		return err
 	})
 	if err == nil {
@@ -66,8 +66,8 @@ func (r *Reader) WithDump(ctx context.Context, node string, d *state.Dump, use f
 		checked <- err
 	}()
 	go func() {
-		e := engine.Exec{Args: dumpCommand(d), Stdout: io.MultiWriter(sent, shown), IsStreamed: true}
-		output, err := r.InService(ctx, node, d.Service, e)
+		e := engine.ExecRequest{Args: dumpCommand(d), Stdout: io.MultiWriter(sent, shown), IsStreamed: true}
+		output, err := r.ExecInService(ctx, node, d.Service, e)
 		_ = shown.Close()
 		if flaw := <-checked; err == nil && flaw != nil {
 			err = fmt.Errorf("%w, and its command said: %s", flaw, output)
@@ -92,7 +92,7 @@ func dumpCommand(d *state.Dump) []string {
 	if d.Kind == "" {
 		return d.Command
 	}
-	return database.Named(d.Kind).DumpCommand()
+	return database.KindByName(d.Kind).DumpCommand()
 }
 
 // RestoreCommand returns requeen's built-in restore command for the dump's kind of database, or the configured command
@@ -101,18 +101,18 @@ func RestoreCommand(d *state.Dump) []string {
 	if d.Kind == "" {
 		return d.Restore
 	}
-	return database.Named(d.Kind).RestoreCommand()
+	return database.KindByName(d.Kind).RestoreCommand()
 }
 
-// InService runs a command in a service's container on a node, as the container's user. It returns the end of the
+// ExecInService runs a command in a service's container on a node, as the container's user. It returns the end of the
 // command's standard error, with secrets hidden. Standard output is included if e.Stdout is nil.
-func (r *Reader) InService(ctx context.Context, node, service string, e engine.Exec) (output string, err error) {
-	last := Tail{Max: LastWords}
+func (r *Reader) ExecInService(ctx context.Context, node, service string, e engine.ExecRequest) (output string, err error) {
+	last := TailBuffer{Max: MaxOutputTailBytes}
 	e.Stderr = &last
 	if e.Stdout == nil {
 		e.Stdout = &last
 	}
-	err = r.access.OnEngine(ctx, node, engineReadTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+	err = r.access.WithEngineClient(ctx, node, engineReadTimeout, func(ctx context.Context, c *engine.Client) (err error) {
 		if e.Container, _, err = c.ServiceContainer(ctx, service); err != nil {
 			return err
 		}
@@ -132,9 +132,9 @@ func (r *Reader) InService(ctx context.Context, node, service string, e engine.E
 	return output, err
 }
 
-// JoinPieces writes out the dump that a tar archive holds in pieces. It reads the archive to EOF, because the archive's
+// ExtractDump writes out the dump that a tar archive holds in pieces. It reads the archive to EOF, because the archive's
 // digest is verified only then.
-func JoinPieces(to io.Writer, archive io.Reader) error {
+func ExtractDump(to io.Writer, archive io.Reader) error {
 	for in := tar.NewReader(archive); ; {
 		_, err := in.Next()
 		if errors.Is(err, io.EOF) {

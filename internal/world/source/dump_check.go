@@ -32,7 +32,7 @@ func checkDump(r io.Reader) error {
 		return checkDump(plain)
 	}
 	head = bytes.Clone(head)
-	tail := Tail{Max: dumpMarkerWindow}
+	tail := TailBuffer{Max: dumpMarkerWindow}
 	if _, err := io.Copy(&tail, in); err != nil {
 		return fmt.Errorf("the dump is truncated: %w", err)
 	}
@@ -40,8 +40,8 @@ func checkDump(r io.Reader) error {
 		return errors.New("the dump is empty")
 	}
 	for _, kind := range database.Kinds() {
-		if hasLineWithPrefix(head, kind.DumpMarks.Begin) && !bytes.Contains(tail.Kept, []byte(kind.DumpMarks.End)) {
-			return fmt.Errorf("the dump is truncated: the end marker of a %s dump is missing", kind.Title)
+		if hasLineWithPrefix(head, kind.DumpMarkers.Begin) && !bytes.Contains(tail.Kept, []byte(kind.DumpMarkers.End)) {
+			return fmt.Errorf("the dump is truncated: the end marker of a %s dump is missing", kind.DisplayName)
 		}
 	}
 	return nil

@@ -49,15 +49,15 @@ func TestCheckDump(t *testing.T) {
 }
 
 func TestPiecesOfADump(t *testing.T) {
-	for _, size := range []int{1, archive.PieceSize, 2*archive.PieceSize + 7} {
+	for _, size := range []int{1, archive.DumpEntrySize, 2*archive.DumpEntrySize + 7} {
 		dump := bytes.Repeat([]byte("abcdefg"), size)[:size]
 		var pieces, back bytes.Buffer
-		if err := errors.Join(archive.WritePieces(&pieces, bytes.NewReader(dump), time.Now()), JoinPieces(&back, &pieces)); err != nil || !bytes.Equal(back.Bytes(), dump) {
+		if err := errors.Join(archive.WriteDumpAsTar(&pieces, bytes.NewReader(dump), time.Now()), ExtractDump(&back, &pieces)); err != nil || !bytes.Equal(back.Bytes(), dump) {
 			t.Errorf("%d bytes came back as %d: %v", size, back.Len(), err)
 		}
 	}
 	lost := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(io.ErrUnexpectedEOF))
-	if err := archive.WritePieces(io.Discard, lost, time.Now()); err == nil {
+	if err := archive.WriteDumpAsTar(io.Discard, lost, time.Now()); err == nil {
 		t.Error("a lost connection was taken for the end of the dump")
 	}
 }

@@ -21,33 +21,35 @@ import (
 // are either in a server's memory, or in the write-ahead log of a SQLite file that is mounted on its own, which is
 // inside the container.
 func (r *Reader) databasesWithWritesElsewhere(
-	ctx context.Context, req ports.DataRequest, place dataLocation, found host.Databases,
+	ctx context.Context, req ports.DataRequest, place dataLocation, found host.DatabaseReport,
 ) (list []foundDatabase, err error) {
 	d := req.Source
-	hasFiles := len(found.SQLite) > 0 && d.Kind == state.DataDirectory
-	if !hasFiles && len(found.Savers) == 0 {
+	hasFiles := len(found.SQLiteFiles) > 0 && d.Kind == state.DataDirectory
+	if !hasFiles && len(found.SaveOnlyProcesses) == 0 {
 		return nil, nil
 	}
 	isSQLite := func(source string) bool {
-		return slices.ContainsFunc(found.SQLite, func(file string) bool {
+		return slices.ContainsFunc(found.SQLiteFiles, func(file string) bool {
 			isSameFile := source == path.Join(place.path, file) || source == path.Join(found.Directory, file)
 			return isSameFile && !host.IsExcluded(file, d.Exclude)
 		})
 	}
-	err = r.access.OnEngine(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-		if len(found.Savers) > 0 {
-			if list, err = r.findSaveOnRequestServers(ctx, c, req, place, found.Savers); err != nil {
+	err = r.access.WithEngineClient(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+		if len(found.SaveOnlyProcesses) > 0 {
+			if list, err = r.findSaveOnRequestServers(ctx, c, req, place, found.SaveOnlyProcesses); err != nil {
 				return err
 			}
 		}
 		if !hasFiles {
 			return nil
 		}
-		logs, err := c.FileLogs(ctx, isSQLite, "-wal")
-		logs = lists.Filter(logs, func(l engine.FileLog) bool { return l.IsUp || slices.Contains(d.Containers, l.Name) })
+		logs, err := c.FindContainerLayerLogs(ctx, isSQLite, "-wal")
+		logs = lists.Filter(logs, func(l engine.ContainerLayerLog) bool {
+			return l.IsContainerRunning || slices.Contains(d.Containers, l.Name)
+		})
 		var mounted changes.MountedSQLiteFile
-		if len(logs) == 1 && logs[0].IsUp {
-			started, err := c.Started(ctx, logs[0].Container)
+		if len(logs) == 1 && logs[0].IsContainerRunning {
+			started, err := c.InspectLaunchInfo(ctx, logs[0].Container)
 			if err != nil {
 				return err
 			}
@@ -56,7 +58,7 @@ func (r *Reader) databasesWithWritesElsewhere(
 				Path: strings.TrimSuffix(logs[0].Path[1:], "-wal"),
 			}
 		}
-		names := lists.Map(logs, func(l engine.FileLog) string { return cmp.Or(l.Service, l.Name) })
+		names := lists.Map(logs, func(l engine.ContainerLayerLog) string { return cmp.Or(l.Service, l.Name) })
 		for _, name := range lists.Set(names) {
 			db := state.Database{Kind: state.SQLite, Name: name, Method: state.ByFileAlone}
 			list = append(list, foundDatabase{Database: db, mountedSQLite: mounted})
@@ -73,11 +75,11 @@ func (r *Reader) findSaveOnRequestServers(
 ) (list []foundDatabase, _ error) {
 	writers, err := c.Writers(ctx, req.Source.Volume, place.path, r.pathNormaliser(req))
 	for _, w := range writers {
-		saver := lists.Pointer(savers, func(s *state.LocalDatabase) bool { return s.Container == w.ID })
+		saver := lists.FindPointer(savers, func(s *state.LocalDatabase) bool { return s.Container == w.ID })
 		if saver == nil {
 			continue
 		}
-		started, err := c.Started(ctx, w.ID)
+		started, err := c.InspectLaunchInfo(ctx, w.ID)
 		if err != nil {
 			return nil, err
 		}
@@ -89,7 +91,9 @@ func (r *Reader) findSaveOnRequestServers(
 	return list, err
 }
 
-func (db foundDatabase) onlySavesOnRequest() bool { return database.Named(db.Kind).Saver != "" }
+func (db foundDatabase) onlySavesOnRequest() bool {
+	return database.KindByName(db.Kind).SaverProcess != ""
+}
 
 // isOmittedFromManifest reports whether the database is left out of the backup's manifest, because requeen can neither
 // count its rows nor start it on its own. A server that only saves on request is listed only if its copy is flawed.

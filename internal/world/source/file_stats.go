@@ -97,7 +97,7 @@ func newFileStatsCounter(mayShrink []string, owned ...state.OwnedPath) *fileStat
 // count adds a regular file to the statistics, and reports whether the file may hold a database's instance identifier.
 // It is safe for concurrent use.
 func (c *fileStatsCounter) count(f changes.File) (mayIdentify bool) {
-	if strings.Contains(f.Path, path.Base(database.Scratch)+"/") {
+	if strings.Contains(f.Path, path.Base(database.ScratchDirectory)+"/") {
 		return false
 	}
 	if indicatesDataStore(f.Path) {
@@ -109,7 +109,7 @@ func (c *fileStatsCounter) count(f changes.File) (mayIdentify bool) {
 	lower := strings.ToLower(f.Path)
 	isOfDatabase := databaseFiles.match(path.Base(lower))
 	if isOfDatabase || !isLogOrCacheFile(lower) {
-		sampled := state.SampleFile(f.Path, f.Size)
+		sampled := state.NewSampledFile(f.Path, f.Size)
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.stats.HasDatabase = c.stats.HasDatabase || isOfDatabase
@@ -132,7 +132,7 @@ func (c *fileStatsCounter) count(f changes.File) (mayIdentify bool) {
 			c.countedHardLinks[f.HardLinkID] = true
 		}
 	}
-	return database.MayIdentify(f.Path, f.Size)
+	return database.MayHoldInstanceID(f.Path, f.Size)
 }
 
 func (c *fileStatsCounter) addStoreFile(file string) {
@@ -164,8 +164,8 @@ func (c *fileStatsCounter) countWalkedFile(f changes.File) {
 }
 
 func (c *fileStatsCounter) readDatabaseIdentity(file string, content io.Reader) {
-	if read, err := io.ReadAll(io.LimitReader(content, database.MostIdentitySize)); err == nil {
-		c.instanceFinder.Add(file, read)
+	if read, err := io.ReadAll(io.LimitReader(content, database.MaxIdentifierFileSize)); err == nil {
+		c.instanceFinder.AddFile(file, read)
 	}
 }
 

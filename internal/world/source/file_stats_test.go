@@ -106,13 +106,13 @@ func TestAWalkAndAnArchiveHaveTheSameCensus(t *testing.T) {
 	check(os.Link(at("upload"), at("again")), os.Symlink("upload", at("link")), os.Truncate(at("db/global/pg_control"), 200_000))
 
 	var walked *fileStatsCounter
-	tree, err := changes.Observe(changes.Source{Path: dir, NewWalkCounter: func() func(changes.File) {
+	tree, err := changes.RecordBaseline(changes.Source{Path: dir, NewWalkCounter: func() func(changes.File) {
 		walked = newFileStatsCounter(nil)
 		return walked.countWalkedFile
 	}})
 	check(err, os.Remove(at("deleted"))) // while restic reads
 	defer tree.Close()
-	_, err = tree.Settle(t.Context(), changes.Step{})
+	_, err = tree.CompareAndCopyChanges(t.Context(), changes.CompareOptions{})
 	check(err)
 
 	packed, err := exec.CommandContext(t.Context(), "tar", "--create", "--file=-", "--format=posix", "--sparse", "-C", dir, ".").Output()
@@ -120,7 +120,7 @@ func TestAWalkAndAnArchiveHaveTheSameCensus(t *testing.T) {
 	listed := newFileStatsCounter(nil)
 	listing := archive.NewFileListing(bytes.NewReader(packed), listed.countArchiveEntry)
 	_, err = io.Copy(io.Discard, listing)
-	_, _, ended := listing.End()
+	_, _, ended := listing.Finish()
 	check(err, ended)
 
 	got := walked.finishWalk(dir)

@@ -42,18 +42,18 @@ type fileStores struct {
 
 // findFileStores returns the file stores that a host's marker files indicate, leaving out excluded files and those of
 // the known databases.
-func findFileStores(found host.Databases, known []foundDatabase, exclude []string) fileStores {
-	s := fileStores{sourcePath: found.Directory, readStartedAt: found.At, ignoredPatterns: slices.Clone(exclude)}
+func findFileStores(found host.DatabaseReport, known []foundDatabase, exclude []string) fileStores {
+	s := fileStores{sourcePath: found.Directory, readStartedAt: found.SearchedAt, ignoredPatterns: slices.Clone(exclude)}
 	for _, db := range known {
-		if database.Named(db.Kind).IsInMemory() { // An in-memory server may share its directory with a store.
+		if database.KindByName(db.Kind).IsInMemory() { // An in-memory server may share its directory with a store.
 			s.ignoredPatterns = append(s.ignoredPatterns, "*.aof")
 		} else {
 			s.ignoredPatterns = append(s.ignoredPatterns, db.excludePatterns()...)
 		}
 	}
 	var dirs []string
-	for _, marker := range found.Markers {
-		if dir, isMarker := database.StoreOf(marker); isMarker && !host.IsExcluded(marker, s.ignoredPatterns) {
+	for _, marker := range found.MarkerFiles {
+		if dir, isMarker := database.StoreDirectoryOfMarker(marker); isMarker && !host.IsExcluded(marker, s.ignoredPatterns) {
 			dirs = append(dirs, dir)
 		}
 	}
@@ -61,7 +61,7 @@ func findFileStores(found host.Databases, known []foundDatabase, exclude []strin
 		s.dirs = []string{"."}
 	}
 	for _, dir := range lists.Set(dirs) {
-		if !slices.ContainsFunc(s.dirs, func(outer string) bool { return state.Within("./"+dir, outer) }) {
+		if !slices.ContainsFunc(s.dirs, func(outer string) bool { return state.IsPathWithin("./"+dir, outer) }) {
 			s.dirs = append(s.dirs, "./"+dir)
 		}
 	}
@@ -79,10 +79,10 @@ func (r *Reader) changedFileStoreDirs(ctx context.Context, node string, s fileSt
 	if err != nil { // For example, a file has vanished during the search.
 		return s.dirs
 	}
-	files = slices.DeleteFunc(files, database.IsHousekeeping)
+	files = slices.DeleteFunc(files, database.IsHousekeepingFile)
 	return lists.Filter(s.dirs, func(dir string) bool {
 		return slices.ContainsFunc(files, func(file string) bool {
-			return state.Within(file, dir) && !host.IsExcluded(file, s.ignoredPatterns)
+			return state.IsPathWithin(file, dir) && !host.IsExcluded(file, s.ignoredPatterns)
 		})
 	})
 }
@@ -97,7 +97,7 @@ func (r *Reader) appendBusyFileStores(
 	if db.paths = r.changedFileStoreDirs(ctx, d.Node, s, after.Add(-fileStoreBusyPeriod)); len(db.paths) == 0 {
 		return list, nil
 	}
-	err := r.access.OnEngine(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
+	err := r.access.WithEngineClient(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
 		for _, dir := range db.paths {
 			if d.Kind == state.DataVolume {
 				dir = "."

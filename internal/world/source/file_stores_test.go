@@ -25,7 +25,7 @@ func TestStoresOfASource(t *testing.T) {
 		"the whole source":      {markers: []string{"./#a/MANIFEST-000001", "./raft_state.json"}, want: []string{"."}},
 		"excluded":              {markers: postgres, exclude: []string{"/pg"}},
 	} {
-		if have := findFileStores(host.Databases{Markers: c.markers}, c.known, c.exclude).dirs; !slices.Equal(have, c.want) {
+		if have := findFileStores(host.DatabaseReport{MarkerFiles: c.markers}, c.known, c.exclude).dirs; !slices.Equal(have, c.want) {
 			t.Errorf("%s: %q, want %q", name, have, c.want)
 		}
 	}

@@ -34,7 +34,7 @@ import (
 // directory, for restic to read. For a volume or directory, the folder is a symbolic link to the source's parent
 // directory, which restic follows to reach the source.
 type helperServer struct {
-	newAccess func(*host.Pool) Doors
+	newAccess func(*host.Pool) ClusterAccess
 	workDir   string
 	pauseMu   sync.Mutex // pauseMu is locked while containers are paused.
 
@@ -49,7 +49,7 @@ type helperServer struct {
 // trackedSource is a volume or directory whose changes the helper tracks during a backup.
 type trackedSource struct {
 	*changes.Tree
-	place        host.OwnPlace
+	place        host.LocalSource
 	statsCounter *fileStatsCounter // statsCounter holds the file statistics of the most recent walk.
 	// postgresBackup is the open base backup of the PostgreSQL server in this source, or nil.
 	postgresBackup *postgresBackup
@@ -57,7 +57,7 @@ type trackedSource struct {
 
 // RunReadHelper implements "requeen host-helper read DIR" on a host. It answers requests until its input ends, and then
 // removes its files. It returns the exit status.
-func RunReadHelper(doors func(*host.Pool) Doors, stateDir string, stdin io.Reader, stdout, stderr io.Writer) int {
+func RunReadHelper(doors func(*host.Pool) ClusterAccess, stateDir string, stdin io.Reader, stdout, stderr io.Writer) int {
 	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
 	dir, remove, err := newWorkDirectory(stateDir)
 	if err != nil {
@@ -83,7 +83,7 @@ func RunReadHelper(doors func(*host.Pool) Doors, stateDir string, stdin io.Reade
 		defer sending.Unlock()
 		_ = answers.Encode(a) // If requeen is gone, the input ends too.
 	}
-	send(helperResponse{Dir: dir, Free: changes.Free(dir)})
+	send(helperResponse{Dir: dir, Free: changes.FreeBytes(dir)})
 	for requests := gob.NewDecoder(stdin); ; {
 		var q helperRequest
 		if requests.Decode(&q) != nil {
@@ -128,7 +128,7 @@ func newWorkDirectory(stateDir string) (dir string, remove func(), err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	return dir, func() { _, _ = os.RemoveAll(dir), own.Close() }, os.Mkdir(path.Join(dir, restic.CopiesDir), 0o700)
+	return dir, func() { _, _ = os.RemoveAll(dir), own.Close() }, os.Mkdir(path.Join(dir, restic.ChangedFilesDir), 0o700)
 }
 
 func lockDirectory(dir string, how int) (*os.File, error) {
@@ -182,7 +182,7 @@ func (h *helperServer) handleRequest(ctx context.Context, q helperRequest) (a he
 // prepareChangesForRestic returns the changed entries of the given sources, and prepares the copies of these entries
 // for restic to read.
 func (h *helperServer) prepareChangesForRestic(folders []string) (trees []changeCheckResult, _ error) {
-	paths := []string{restic.CopiesDir}
+	paths := []string{restic.ChangedFilesDir}
 	for _, folder := range folders {
 		t := h.trackedSource(folder)
 		a := changeCheckResult{Size: t.Size, Changes: t.Changes()}
@@ -209,16 +209,16 @@ func (h *helperServer) trackedSource(folder string) *trackedSource {
 // startTrackingChanges records the state of a source's files, and searches the source for SQLite files and for files
 // that indicate a database.
 func (h *helperServer) startTrackingChanges(ctx context.Context, q observeRequest) (o sourceObservation, _ error) {
-	place, err := host.FindOwnPlace(ctx, q.Source, "/proc/self/mountinfo")
+	place, err := host.ResolveLocalSource(ctx, q.Source, "/proc/self/mountinfo")
 	if err != nil {
 		return o, err
 	}
 	if own, isInside := strings.CutPrefix(path.Dir(h.workDir), place.Path+"/"); isInside {
-		place.Exclude = append(place.Exclude, "/"+host.LiteralPattern(own))
+		place.Exclude = append(place.Exclude, "/"+host.EscapeGlob(own))
 	}
 	var mu sync.Mutex
 	candidates := map[string]bool{}
-	s := place.Source()
+	s := place.ChangeDetectionSource()
 	own := &trackedSource{place: place}
 	s.NewWalkCounter = func() func(changes.File) {
 		own.statsCounter = newFileStatsCounter(q.MayShrink, q.Owned...)
@@ -226,7 +226,7 @@ func (h *helperServer) startTrackingChanges(ctx context.Context, q observeReques
 	}
 	s.OnFirstWalkFile = func(relative string) {
 		file, mayBe := database.MayBeSQLite(relative)
-		if _, isMarker := database.StoreOf(relative); mayBe || isMarker {
+		if _, isMarker := database.StoreDirectoryOfMarker(relative); mayBe || isMarker {
 			mu.Lock()
 			defer mu.Unlock()
 			candidates[file] = candidates[file] || mayBe
@@ -236,7 +236,7 @@ func (h *helperServer) startTrackingChanges(ctx context.Context, q observeReques
 		}
 	}
 	o.At = time.Now()
-	t, err := changes.Observe(s)
+	t, err := changes.RecordBaseline(s)
 	if err != nil {
 		return o, err
 	}
@@ -251,7 +251,7 @@ func (h *helperServer) startTrackingChanges(ctx context.Context, q observeReques
 	}
 	o.Path = place.Path
 	o.IsFile = t.IsFile()
-	o.Apart = place.Apart
+	o.Apart = place.SkippedDirs
 	o.Size = t.Size
 	o.Census = own.statsCounter.finishWalk(t.Path)
 	own.Tree = t
@@ -352,18 +352,18 @@ func (h *helperServer) locateUnreadFile(named string) unreadFileLocation {
 // checkForChanges checks the requested sources for changed files concurrently, and copies these files if the request
 // asks for that.
 func (h *helperServer) checkForChanges(ctx context.Context, q changeCheckRequest) []changeCheckResult {
-	step := changes.Step{IsPaused: q.IsPaused}
+	step := changes.CompareOptions{IsPaused: q.IsPaused}
 	if q.SetsAside {
-		step.Into = path.Join(h.workDir, restic.CopiesDir)
+		step.CopiesDir = path.Join(h.workDir, restic.ChangedFilesDir)
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, q.Limit)
 		defer cancel()
 	}
-	return parallel.Map(q.Folders, parallel.All, func(folder string) (a changeCheckResult) {
+	return parallel.Map(q.Folders, parallel.Unlimited, func(folder string) (a changeCheckResult) {
 		var err error
 		t := h.trackedSource(folder)
 		t.MountedSQLite = q.Mounted[folder]
-		switch a.IsStill, err = t.Settle(ctx, step); {
+		switch a.IsStill, err = t.CompareAndCopyChanges(ctx, step); {
 		case errors.Is(err, context.DeadlineExceeded):
 			a.IsTooSlow = true
 		case errors.Is(err, changes.ErrCopyFailed):
@@ -386,7 +386,7 @@ func (h *helperServer) copyChangesWhilePaused(
 ) (trees []changeCheckResult, p pauseOutcome, _ error) {
 	h.pauseMu.Lock()
 	defer h.pauseMu.Unlock()
-	pool, err := host.NewOwnPool(q.Node, q.Socket)
+	pool, err := host.NewLocalPool(q.Node, q.Socket)
 	if err != nil {
 		return nil, p, err
 	}
@@ -419,7 +419,7 @@ func (h *helperServer) copyChangesWhilePaused(
 // recheckForChanges checks each source that has not failed for changes once more, without copying, and replaces its
 // result in trees.
 func (h *helperServer) recheckForChanges(ctx context.Context, q changeCheckRequest, trees []changeCheckResult) {
-	parallel.Indexes(len(trees), parallel.All, func(i int) {
+	parallel.EachIndex(len(trees), parallel.Unlimited, func(i int) {
 		if !trees[i].hasFailed() {
 			trees[i] = h.checkForChanges(ctx, changeCheckRequest{Folders: q.Folders[i : i+1], Mounted: q.Mounted})[0]
 		}

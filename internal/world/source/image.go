@@ -63,7 +63,7 @@ func (r *Reader) storeImage(
 	if image, err = r.resolveCurrentImage(ctx, d, image); err != nil {
 		return out, err
 	}
-	err = r.MovesImage(ctx, d.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
+	err = r.RunImageTransfer(ctx, d.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
 		saved, err := c.SaveImage(ctx, d.Image.ID)
 		if err != nil {
 			return err
@@ -83,8 +83,8 @@ func (r *Reader) inspectImage(ctx context.Context, d *state.BackupData) (inspect
 	image := *d.Image
 	d.Image = &image
 	d.TakenAt = r.access.Now().UTC()
-	err = r.access.OnEngine(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-		if inspected, err = c.Image(ctx, image.ID); err != nil {
+	err = r.access.WithEngineClient(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+		if inspected, err = c.InspectImage(ctx, image.ID); err != nil {
 			return err
 		}
 		image.Platform = inspected.Platform
@@ -101,7 +101,7 @@ func (r *Reader) imageStoreKind(ctx context.Context, c *engine.Client, node stri
 	store = r.imageStoreByNode[node]
 	r.mu.Unlock()
 	if store == "" {
-		store, err = c.ImageStore(ctx)
+		store, err = c.ImageStoreKind(ctx)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -117,8 +117,8 @@ func (r *Reader) resolveCurrentImage(
 	if planned.ID != "" {
 		return planned, nil
 	}
-	err = r.access.OnEngine(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-		current, err = c.Image(ctx, d.Image.Reference)
+	err = r.access.WithEngineClient(ctx, d.Node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+		current, err = c.InspectImage(ctx, d.Image.Reference)
 		return err
 	})
 	if current.ID == "" {
@@ -129,14 +129,14 @@ func (r *Reader) resolveCurrentImage(
 	return current, err
 }
 
-// MovesImage calls f with a client of the node's Docker daemon, to save or load an image. It cancels the transfer if
+// RunImageTransfer calls f with a client of the node's Docker daemon, to save or load an image. It cancels the transfer if
 // the counter that moved returns stops changing for too long.
-func (r *Reader) MovesImage(
+func (r *Reader) RunImageTransfer(
 	ctx context.Context, node string, moved func() int64, f func(context.Context, *engine.Client) error,
 ) error {
-	call, end := wait.WhileItMoves(ctx, imageIdleTimeout, moved)
+	call, end := wait.CancelWhenStalled(ctx, imageIdleTimeout, moved)
 	defer end()
-	err := r.access.OnEngine(call, node, imageTransferTimeout, f)
+	err := r.access.WithEngineClient(call, node, imageTransferTimeout, f)
 	hasStalled := call.Err() != nil && ctx.Err() == nil
 	if err != nil && hasStalled {
 		return fmt.Errorf("%s: the transfer of the image was aborted: %w", node, context.Cause(call))
@@ -162,7 +162,7 @@ func putImage(
 	listed := archive.NewListing(checked)
 	stored, err := repo.PutImage(ctx, id, d.Name, listed, progress)
 	if err != nil {
-		listed.GiveUp()
+		listed.Abort()
 		select {
 		case invalid := <-outcome:
 			if invalid != nil { // The image is at fault, not the repository.
@@ -172,7 +172,7 @@ func putImage(
 		}
 		return err
 	}
-	if d.Files, d.Bytes, err = listed.End(); err != nil {
+	if d.Files, d.Bytes, err = listed.Finish(); err != nil {
 		return fmt.Errorf("%s: %w", d.ID(), err)
 	}
 	out.Object = stored

@@ -78,9 +78,9 @@ func (b *batch) addImages(ctx context.Context, images []*batchItem, saved map[st
 			it.err = b.addStream(ctx, it, stream{Request: it.req}, it.newImage.Bytes)
 			return
 		}
-		it.folder.From = imagePiecesDir
-		it.folder.Holds = restic.StreamName
-		it.folder.Pieces = a.Pieces
+		it.folder.SnapshotDir = imagePiecesDir
+		it.folder.RequiredEntry = restic.StreamFileName
+		it.folder.PartsToConcatenate = a.Pieces
 		it.result.Data.Stream = true
 		it.result.Data.Files, it.result.Data.Bytes = a.Files, a.Bytes
 		b.addProgress(1)
@@ -90,7 +90,7 @@ func (b *batch) addImages(ctx context.Context, images []*batchItem, saved map[st
 // saveImages saves the requested images in one call, and splits the result into pieces on the host's disk. It returns
 // the archives of the complete images, by source folder.
 func (h *helperServer) saveImages(ctx context.Context, q saveImagesRequest) (map[string]imagetar.Archive, error) {
-	pool, err := host.NewOwnPool(q.Node, q.Socket)
+	pool, err := host.NewLocalPool(q.Node, q.Socket)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func (h *helperServer) saveImages(ctx context.Context, q saveImagesRequest) (map
 	ids := slices.Compact(slices.Sorted(maps.Values(q.IDs)))
 	var byID map[string]imagetar.Archive
 	var moved atomic.Int64
-	err = New(h.newAccess(pool)).MovesImage(ctx, q.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
+	err = New(h.newAccess(pool)).RunImageTransfer(ctx, q.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
 		saved, err := c.SaveImage(ctx, ids...)
 		if err != nil {
 			return err
@@ -114,7 +114,7 @@ func (h *helperServer) saveImages(ctx context.Context, q saveImagesRequest) (map
 			return struct {
 				io.Writer
 				io.Closer
-			}{&restic.SwapWriter{To: file}, file}, err
+			}{&restic.ZeroSwapWriter{To: file}, file}, err
 		})
 		return err
 	})

@@ -101,8 +101,8 @@ func (imageKind) addToBatch(ctx context.Context, b *batch, it *batchItem) error 
 	}
 	if stored, found := b.earlierBackups.FindImage(d); found {
 		it.folder.Snapshot = stored.ID
-		it.folder.From = stored.Folder
-		it.folder.Holds = restic.StreamName
+		it.folder.SnapshotDir = stored.Folder
+		it.folder.RequiredEntry = restic.StreamFileName
 		d.Stream = true
 		return nil
 	}
@@ -138,15 +138,15 @@ func (filesKind) addToBatch(ctx context.Context, b *batch, it *batchItem) error 
 	find := func() ([]foundDatabase, bool, error) {
 		found, err := servers()
 		// Any retry asks the host again, because another task may be running after a failure.
-		servers = func() (host.Databases, error) { return b.host.Databases(ctx, "") }
+		servers = func() (host.DatabaseReport, error) { return b.host.FindDatabases(ctx, "") }
 		if err != nil {
 			return nil, false, fmt.Errorf("%s: it is not known whether %s holds a database: %w",
 				b.node, it.req.Source.ID(), err)
 		}
 		found.Directory = seen.Path
-		found.SQLite = seen.SQLite
-		found.Markers = seen.Markers
-		found.At = seen.At
+		found.SQLiteFiles = seen.SQLite
+		found.MarkerFiles = seen.Markers
+		found.SearchedAt = seen.At
 		list, isIdle, err := b.databasesFromScan(ctx, it.req, it.location, found)
 		if !seen.IsFile {
 			it.fileStores = findFileStores(found, list, it.req.Source.Exclude)

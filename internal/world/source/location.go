@@ -48,8 +48,8 @@ func (r *Reader) withDataLocation(
 	}
 	d.Driver = v.Driver
 	d.Labels = v.Labels
-	d.Options = r.access.WithholdOptions(d.Node, v)
-	return r.access.InVolume(ctx, d.Node, v, func(path string, mounted host.MountedVolume) error {
+	d.Options = r.access.RedactedVolumeOptions(d.Node, v)
+	return r.access.WithMountedVolume(ctx, d.Node, v, func(path string, mounted host.MountedVolume) error {
 		return use(req, dataLocation{path: path, mounted: mounted})
 	})
 }
@@ -122,11 +122,11 @@ func (r *Reader) storeTarArchive(
 		progress(ports.StoreProgress{Stage: "data", Bytes: n})
 	})
 	if err == nil {
-		if d.Files, d.Bytes, err = listed.End(); err == nil && d.Files == 0 {
+		if d.Files, d.Bytes, err = listed.Finish(); err == nil && d.Files == 0 {
 			err = errors.New("the host's tar wrote nothing") // Even an empty directory has one entry.
 		}
 	} else {
-		listed.GiveUp()
+		listed.Abort()
 	}
 	if err = errors.Join(err, stream.Close()); err != nil {
 		return out, fmt.Errorf("%s: %s in %s: %w", d.Node, d.ID(), place.path, err)

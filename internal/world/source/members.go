@@ -66,30 +66,30 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 	ctx, cancel := context.WithTimeout(ctx, memberQueryTimeout)
 	defer cancel()
 	var output strings.Builder
-	e := engine.Exec{Stdout: &output}
-	switch kind := database.Named(m.Kind); {
+	e := engine.ExecRequest{Stdout: &output}
+	switch kind := database.KindByName(m.Kind); {
 	case m.Kind == database.Etcd:
-		e.Args, e.Env = database.EtcdCommand()
-		if said, err := r.InService(ctx, node, m.Service, e); err != nil && database.IsEtcdLoginRefused(said) {
+		e.Args, e.Env = database.EtcdStatusCommand()
+		if said, err := r.ExecInService(ctx, node, m.Service, e); err != nil && database.IsEtcdLoginRefused(said) {
 			return database.Standing{Role: database.Peer}, nil
 		} else if err != nil {
 			return database.Standing{}, err
 		}
-		return database.ParseEtcdStanding(output.String())
-	case kind.HasMembers:
+		return database.ParseEtcdMemberStatus(output.String())
+	case kind.SupportsReplication:
 		server, started, err := r.findMemberServer(ctx, h, m)
 		if err != nil {
 			return database.Standing{}, err
 		}
-		e.Args = kind.MemberCommand()
+		e.Args = kind.MemberStatusCommand()
 		if kind.IsInMemory() {
 			login := r.findLogin(ctx, node, server, started)
-			e.Args, e.Env = login.MemberCommand(), login.Env
+			e.Args, e.Env = login.MemberStatusCommand(), login.Env
 		}
 		if _, err := r.execInDatabaseContainer(ctx, node, server, e); err != nil {
 			return database.Standing{}, err
 		}
-		standing, err := database.ParseStanding(output.String())
+		standing, err := database.ParseMemberStatus(output.String())
 		if h.Target().Sandbox == nil {
 			return standing, err
 		}
@@ -111,18 +111,18 @@ func (r *Reader) AskMember(ctx context.Context, node string, m state.Membership)
 // of its container.
 func (r *Reader) findMemberServer(
 	ctx context.Context, h host.Machine, m state.Membership,
-) (state.LocalDatabase, engine.Started, error) {
-	found, err := h.Databases(ctx, "")
+) (state.LocalDatabase, engine.ContainerLaunchInfo, error) {
+	found, err := h.FindDatabases(ctx, "")
 	for _, server := range lists.Filter(found.Servers, func(s state.LocalDatabase) bool { return s.Kind == m.Kind }) {
-		var started engine.Started
+		var started engine.ContainerLaunchInfo
 		inspect := func(ctx context.Context, c *engine.Client) (err error) {
-			started, err = c.Started(ctx, server.Container)
+			started, err = c.InspectLaunchInfo(ctx, server.Container)
 			return err
 		}
-		err = errors.Join(err, r.access.OnEngine(ctx, h.Target().Name, engineQueryTimeout, inspect))
+		err = errors.Join(err, r.access.WithEngineClient(ctx, h.Target().Name, engineQueryTimeout, inspect))
 		if cmp.Or(started.Service, started.Name) == m.Service {
 			return server, started, nil
 		}
 	}
-	return state.LocalDatabase{}, engine.Started{}, cmp.Or(err, ports.ErrNoServer)
+	return state.LocalDatabase{}, engine.ContainerLaunchInfo{}, cmp.Or(err, ports.ErrNoServer)
 }

@@ -8,29 +8,29 @@ import (
 // messages.
 const maxOutputHeadBytes = 2 << 10
 
-// Head is a writer that keeps only the first 2 KiB of what is written to it.
-type Head struct{ bytes.Buffer }
+// HeadBuffer is a writer that keeps only the first 2 KiB of what is written to it.
+type HeadBuffer struct{ bytes.Buffer }
 
 // Write keeps as much of p as fits, and always reports that all of p was written.
-func (b *Head) Write(p []byte) (int, error) {
+func (b *HeadBuffer) Write(p []byte) (int, error) {
 	if spaceLeft := maxOutputHeadBytes - b.Len(); spaceLeft > 0 {
 		b.Buffer.Write(p[:min(spaceLeft, len(p))])
 	}
 	return len(p), nil
 }
 
-// Tail is a writer that keeps only the last Max bytes that were written to it, in Kept.
-type Tail struct {
+// TailBuffer is a writer that keeps only the last Max bytes that were written to it, in Kept.
+type TailBuffer struct {
 	Max  int
 	Kept []byte
 }
 
 // Write appends p, and discards all but the last Max bytes. It never fails.
-func (t *Tail) Write(p []byte) (int, error) {
+func (t *TailBuffer) Write(p []byte) (int, error) {
 	t.Kept = append(t.Kept, p[max(0, len(p)-t.Max):]...)
 	t.Kept = t.Kept[max(0, len(t.Kept)-t.Max):]
 	return len(p), nil
 }
 
-// LastWords is the number of bytes that are kept from the end of a command's output, for use in error messages.
-const LastWords = 600
+// MaxOutputTailBytes is the number of bytes that are kept from the end of a command's output, for use in error messages.
+const MaxOutputTailBytes = 600

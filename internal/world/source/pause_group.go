@@ -197,7 +197,7 @@ func (m *pauseGroup) applyCheckResults(a helperResponse, err error) {
 func (m *pauseGroup) containersToPause(ctx context.Context, onlyBusy bool) (containers, leftRunning []string, err error) {
 	m.writerNames = map[string]string{}
 	for _, it := range m.items {
-		err := m.access.OnEngine(ctx, m.node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
+		err := m.access.WithEngineClient(ctx, m.node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) error {
 			writers, err := c.Writers(ctx, it.req.Source.Volume, it.location.path, m.pathNormaliser(it.req))
 			if onlyBusy {
 				writers = it.writersOfChangedFiles(writers)

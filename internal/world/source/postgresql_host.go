@@ -60,12 +60,12 @@ func (h *helperServer) startPostgresBackup(ctx context.Context, q startBackupReq
 		return false, nil
 	}
 	client := func(stdin io.Reader, stdout io.Writer) error {
-		pool, err := host.NewOwnPool(q.Node, q.Socket)
+		pool, err := host.NewLocalPool(q.Node, q.Socket)
 		if err != nil {
 			return err
 		}
 		defer func() { _ = pool.Close() }()
-		psql := engine.Exec{Args: database.BackupSessionCommand(q.Server.Directory), Stdin: stdin, Stdout: stdout}
+		psql := engine.ExecRequest{Args: database.BackupSessionCommand(q.Server.Directory), Stdin: stdin, Stdout: stdout}
 		_, err = New(h.newAccess(pool)).execInDatabaseContainer(ctx, q.Node, q.Server, psql)
 		return err
 	}
@@ -83,7 +83,7 @@ func (h *helperServer) startPostgresBackup(ctx context.Context, q startBackupReq
 		return false, err
 	}
 	t.postgresBackup = &postgresBackup{Backup: backup, request: q, walDirHandle: wal}
-	go backup.AbortIfDiskFills(func() int64 { return changes.Free(descriptorPath(wal)) })
+	go backup.AbortIfDiskFills(func() int64 { return changes.FreeBytes(descriptorPath(wal)) })
 	t.excludeFiles(q.Directory, backup.ExcludePatterns...)
 	return true, nil
 }
@@ -92,8 +92,8 @@ func (h *helperServer) startPostgresBackup(ctx context.Context, q startBackupReq
 // neither another mount nor an exclusion pattern hides any of them.
 func (t *trackedSource) includesWholeDataDirectory(q startBackupRequest) bool {
 	dir := path.Join(t.Path, q.Directory)
-	overlaps := func(mount string) bool { return state.Within(mount, dir) || state.Within(dir, mount) }
-	if slices.ContainsFunc(t.place.Apart, overlaps) {
+	overlaps := func(mount string) bool { return state.IsPathWithin(mount, dir) || state.IsPathWithin(dir, mount) }
+	if slices.ContainsFunc(t.place.SkippedDirs, overlaps) {
 		return false
 	}
 	if len(q.Exclude) == 0 {
@@ -114,9 +114,9 @@ func (t *trackedSource) includesWholeDataDirectory(q startBackupRequest) bool {
 // excludeFiles excludes the files that match the patterns under dir, both from restic's read and from later walks.
 func (t *trackedSource) excludeFiles(dir string, patterns ...string) {
 	for _, pattern := range patterns {
-		t.place.Exclude = append(t.place.Exclude, path.Join("/", host.LiteralPattern(dir), pattern))
+		t.place.Exclude = append(t.place.Exclude, path.Join("/", host.EscapeGlob(dir), pattern))
 	}
-	t.IsExcluded = t.place.Source().IsExcluded
+	t.IsExcluded = t.place.ChangeDetectionSource().IsExcluded
 }
 
 // excludeWALDirectories excludes the WAL directories of all open PostgreSQL backups from a source, because each copy of
@@ -131,7 +131,7 @@ func (h *helperServer) excludeWALDirectories(t *trackedSource) (owners []string)
 		if !isInside {
 			continue
 		}
-		isSecondCopy := owner != t && state.Within(path.Join(owner.Path, owner.postgresBackup.request.Directory), t.Path)
+		isSecondCopy := owner != t && state.IsPathWithin(path.Join(owner.Path, owner.postgresBackup.request.Directory), t.Path)
 		if isSecondCopy || t.IsExcluded(dir) {
 			continue
 		}
@@ -150,7 +150,7 @@ func (t *trackedSource) isInOpenPostgresBackup(relative string) bool {
 	if t.postgresBackup == nil {
 		return false
 	}
-	return state.Within(path.Join(t.Path, relative), path.Join(t.Path, t.postgresBackup.request.Directory))
+	return state.IsPathWithin(path.Join(t.Path, relative), path.Join(t.Path, t.postgresBackup.request.Directory))
 }
 
 func (h *helperServer) stopPostgresBackup(folder string) error {
@@ -188,7 +188,7 @@ func (h *helperServer) stopPostgresBackup(folder string) error {
 }
 
 func (h *helperServer) writeToCopiesDir(content []byte) (name string, _ error) {
-	file, err := os.CreateTemp(path.Join(h.workDir, restic.CopiesDir), "")
+	file, err := os.CreateTemp(path.Join(h.workDir, restic.ChangedFilesDir), "")
 	if err != nil {
 		return "", err
 	}

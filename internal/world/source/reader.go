@@ -13,30 +13,30 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// Doors gives a Reader access to the hosts, Docker daemons and repositories of a run.
-type Doors interface {
+// ClusterAccess gives a Reader access to the hosts, Docker daemons and repositories of a run.
+type ClusterAccess interface {
 	Host(node string) (host.Machine, error)
-	// Predecessors returns the names of the earlier nodes that a node has replaced.
-	Predecessors(node string) []string
+	// ReplacedNodeNames returns the names of the earlier nodes that a node has replaced.
+	ReplacedNodeNames(node string) []string
 	EngineSocket(ctx context.Context, node string) (string, error)
-	// OnEngine calls f with a client of the node's Docker daemon, and cancels the call after limit.
-	OnEngine(ctx context.Context, node string, limit time.Duration, f func(context.Context, *engine.Client) error) error
+	// WithEngineClient calls f with a client of the node's Docker daemon, and cancels the call after limit.
+	WithEngineClient(ctx context.Context, node string, limit time.Duration, f func(context.Context, *engine.Client) error) error
 	Repository(ctx context.Context, name string, set func(*repository.Options)) (*repository.Repository, error)
 	Volume(ctx context.Context, node, name string) (state.Volume, error)
-	// InVolume calls use with the directory that holds a volume's files. The volume stays mounted until use returns.
-	InVolume(
+	// WithMountedVolume calls use with the directory that holds a volume's files. The volume stays mounted until use returns.
+	WithMountedVolume(
 		ctx context.Context, node string, v state.Volume, use func(path string, mounted host.MountedVolume) error,
 	) error
-	// WithholdOptions returns a volume's driver options without their values, which may be secret and must not reach a
+	// RedactedVolumeOptions returns a volume's driver options without their values, which may be secret and must not reach a
 	// journal.
-	WithholdOptions(node string, v state.Volume) map[string]string
+	RedactedVolumeOptions(node string, v state.Volume) map[string]string
 	Now() time.Time
 }
 
 // Reader reads the sources of a backup from their hosts, and stores them in repositories. It is safe for concurrent
 // use.
 type Reader struct {
-	access Doors
+	access ClusterAccess
 	// commitSlots is a semaphore that limits how many batches compose and check a snapshot at once.
 	commitSlots chan struct{}
 
@@ -45,10 +45,10 @@ type Reader struct {
 }
 
 // New returns a Reader. It makes no connection.
-func New(doors Doors) *Reader {
+func New(doors ClusterAccess) *Reader {
 	return &Reader{
 		access:           doors,
-		commitSlots:      make(chan struct{}, restic.ChecksAtOnce()+1),
+		commitSlots:      make(chan struct{}, restic.MaxConcurrentChecks()+1),
 		imageStoreByNode: map[string]string{},
 	}
 }

@@ -23,9 +23,9 @@ import (
 // rowCountTimeout limits the time for counting the rows of one database.
 const rowCountTimeout = 30 * time.Second
 
-// CountRunning returns the row counts of the tables in the databases that are running now on a source's volume or
+// CountLiveRows returns the row counts of the tables in the databases that are running now on a source's volume or
 // directory, or in a dump's service.
-func (r *Reader) CountRunning(ctx context.Context, req ports.DataRequest) (contents []state.Contents, err error) {
+func (r *Reader) CountLiveRows(ctx context.Context, req ports.DataRequest) (contents []state.Contents, err error) {
 	if req.Source.Dump != nil {
 		return r.countRows(ctx, req.Source, "", nil)
 	}
@@ -105,8 +105,8 @@ func (r *Reader) countRowsOfDatabase(
 	ctx, cancel := context.WithTimeout(ctx, rowCountTimeout)
 	defer cancel()
 	var output strings.Builder
-	kind := database.Named(db.Kind)
-	e := engine.Exec{Args: kind.CountCommand(state.CountLimit, db.server.Directory), Stdout: &output, IsStreamed: true}
+	kind := database.KindByName(db.Kind)
+	e := engine.ExecRequest{Args: kind.CountCommand(state.RowCountLimit, db.server.Directory), Stdout: &output, IsStreamed: true}
 	if kind.IsInMemory() {
 		login := r.findLogin(ctx, d.Node, db.server, db.containerInfo)
 		e.Args, e.Env = login.CountCommand(), login.Env
@@ -126,12 +126,12 @@ func (r *Reader) countRowsOfDatabase(
 		}
 		return h.CountSQLite(ctx, dir, files)
 	case d.Dump != nil:
-		_, err = r.InService(ctx, d.Node, db.Name, e)
+		_, err = r.ExecInService(ctx, d.Node, db.Name, e)
 	default:
 		_, err = r.execInDatabaseContainer(ctx, d.Node, db.server, e)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return database.ParseCounts(output.String(), state.CountLimit)
+	return database.ParseCounts(output.String(), state.RowCountLimit)
 }

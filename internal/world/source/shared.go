@@ -47,7 +47,7 @@ func containersWritingFiles(
 	users []engine.User, writers []engine.Writer, dir string, files []string,
 ) (own []engine.User) {
 	reaches := func(mount string) bool {
-		return slices.ContainsFunc(files, func(file string) bool { return state.Within(path.Join(dir, file), mount) })
+		return slices.ContainsFunc(files, func(file string) bool { return state.IsPathWithin(path.Join(dir, file), mount) })
 	}
 	for _, w := range slices.Concat(containersOwningFiles(writers, dir, files), writers) {
 		isWriterOfFiles := func(u engine.User) bool { return u.Name == w.Name && slices.ContainsFunc(w.Paths, reaches) }

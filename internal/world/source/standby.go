@@ -28,7 +28,7 @@ func (r *Reader) RefillStandby(ctx context.Context, req ports.DataRequest, name 
 		servers, err := r.awaitPostgresServers(ctx, req, place, name)
 		for _, db := range servers {
 			if !db.server.Spread {
-				e := engine.Exec{Args: database.StandbyCommand(db.server.Directory, true), Stdout: io.Discard}
+				e := engine.ExecRequest{Args: database.StandbyCommand(db.server.Directory, true), Stdout: io.Discard}
 				_, refillErr := r.execInDatabaseContainer(ctx, req.Source.Node, db.server, e)
 				err = cmp.Or(err, refillErr)
 			}
@@ -66,14 +66,14 @@ func (r *Reader) queryPostgresReplication(
 	ctx context.Context, h host.Machine, server state.LocalDatabase, role string,
 ) (database.Standing, error) {
 	var output strings.Builder
-	e := engine.Exec{Args: database.StandbyCommand(server.Directory, false), Stdout: &output}
+	e := engine.ExecRequest{Args: database.StandbyCommand(server.Directory, false), Stdout: &output}
 	_, err := r.execInDatabaseContainer(ctx, h.Target().Name, server, e)
 	switch {
 	case err == nil:
-		return database.ParseStanding(output.String())
-	case h.Target().Sandbox != nil && output.String() == database.Unreachable:
+		return database.ParseMemberStatus(output.String())
+	case h.Target().Sandbox != nil && output.String() == database.PrimaryUnreachableOutput:
 		return database.Standing{}, ports.ErrNotAskable
-	case output.String() == database.Unknown:
+	case output.String() == database.StandbyStatusUnknownOutput:
 		return database.Standing{}, fmt.Errorf("%w without a login to its standby (%s)",
 			ports.ErrNotAskable, errorDetail(err))
 	case role == database.Primary: // A primary may answer the next time.

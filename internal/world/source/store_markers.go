@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	storeMarkerNames = newNamePatterns(lists.Map(database.Markers(), path.Base)...)
+	storeMarkerNames = newNamePatterns(lists.Map(database.StoreMarkerPatterns(), path.Base)...)
 
 	// writeAheadLogs matches the names of log files without which a data store does not start, or loses its latest
 	// writes.
@@ -23,7 +23,7 @@ func indicatesDataStore(file string) bool {
 	if name := path.Base(file); !storeMarkerNames.match(name) {
 		return writeAheadLogs.match(name)
 	}
-	_, isMarker := database.StoreOf(file)
+	_, isMarker := database.StoreDirectoryOfMarker(file)
 	return isMarker
 }
 
@@ -33,7 +33,7 @@ func rabbitMQNodeFolder(file string) string {
 	if path.Base(file) != ".vhost" {
 		return ""
 	}
-	dir, _ := database.StoreOf(file)
+	dir, _ := database.StoreDirectoryOfMarker(file)
 	if !strings.Contains(path.Base(dir), "@") || strings.HasSuffix(dir, "-upgrade-backup") {
 		return ""
 	}

@@ -43,22 +43,22 @@ func (r *Reader) writeStream(ctx context.Context, s stream, to io.Writer) (read 
 		// restic gets the dump without the tar headers of its pieces. The headers would fall between different rows in
 		// each backup, and defeat deduplication.
 		err = r.WithDump(ctx, d.Node, d.Dump, func(dump io.Reader) error {
-			return archive.WritePieces(listed, io.TeeReader(dump, sent), d.TakenAt)
+			return archive.WriteDumpAsTar(listed, io.TeeReader(dump, sent), d.TakenAt)
 		})
 	default:
 		read, err = r.writeFilesArchive(ctx, s, io.MultiWriter(sent, listed))
 	}
 	if err != nil {
-		listed.GiveUp()
+		listed.Abort()
 		return read, err
 	}
 	read.Size = sent.n.Load()
-	read.Files, read.Bytes, err = listed.End()
+	read.Files, read.Bytes, err = listed.Finish()
 	return read, err
 }
 
 func (r *Reader) writeImage(ctx context.Context, d state.BackupData, to io.Writer, moved func() int64) error {
-	return r.MovesImage(ctx, d.Node, moved, func(ctx context.Context, c *engine.Client) error {
+	return r.RunImageTransfer(ctx, d.Node, moved, func(ctx context.Context, c *engine.Client) error {
 		saved, err := c.SaveImage(ctx, d.Image.ID)
 		if err != nil {
 			return err

@@ -46,7 +46,7 @@ const outcomePrefix = "requeen-streamed "
 
 // RunStreamHelper implements "requeen host-helper stream" on a host. It reads a request from stdin, writes the
 // requested stream to stdout, and reports the outcome on stderr. It returns the exit status.
-func RunStreamHelper(doors func(*host.Pool) Doors, stdin io.Reader, stdout, stderr io.Writer) int {
+func RunStreamHelper(doors func(*host.Pool) ClusterAccess, stdin io.Reader, stdout, stderr io.Writer) int {
 	var order streamOrder
 	err := json.NewDecoder(stdin).Decode(&order)
 	outcome := order.newOutcome(streamed{}, err)
@@ -87,8 +87,8 @@ func (o streamOutcome) errorFor(s stream) error {
 	return nil
 }
 
-func (o streamOrder) writeStream(ctx context.Context, doors func(*host.Pool) Doors, to io.Writer) (streamed, error) {
-	pool, err := host.NewOwnPool(o.Stream.Request.Source.Node, o.Socket)
+func (o streamOrder) writeStream(ctx context.Context, doors func(*host.Pool) ClusterAccess, to io.Writer) (streamed, error) {
+	pool, err := host.NewLocalPool(o.Stream.Request.Source.Node, o.Socket)
 	if err != nil {
 		return streamed{}, err
 	}
@@ -99,7 +99,7 @@ func (o streamOrder) writeStream(ctx context.Context, doors func(*host.Pool) Doo
 		})
 	}
 	if o.Stream.Request.Source.Dump == nil {
-		to = &restic.SwapWriter{To: to}
+		to = &restic.ZeroSwapWriter{To: to}
 	}
 	return New(doors(pool)).writeStream(ctx, o.Stream, to)
 }
@@ -133,22 +133,22 @@ func (b *batch) addStream(ctx context.Context, it *batchItem, s stream, size int
 		return err
 	}
 	d := &it.result.Data
-	file := repository.StreamFile(it.result.Data)
+	file := repository.StreamFileName(it.result.Data)
 	d.TakenAt = b.access.Now().UTC()
 	var read streamed
 	if size > 0 && b.reserveSpoolSpace(size) {
 		read, err = b.spoolStreamOnHost(ctx, s, spoolRequest{Folder: it.folder.Name, File: file, Order: order})
 	} else {
-		it.folder.From = ""
-		run := host.ResticStream{MachineID: b.machineID, Helper: b.helperPath, Order: order, File: file}
+		it.folder.SnapshotDir = ""
+		run := host.ResticStream{MachineID: b.machineID, HelperPath: b.helperPath, HelperRequest: order, FileName: file}
 		it.folder.Snapshot, read, err = b.pipeStreamToRestic(ctx, s, run)
 	}
 	if err != nil {
 		it.folder.Snapshot = ""
-		it.folder.From = it.folder.Name
+		it.folder.SnapshotDir = it.folder.Name
 		return err
 	}
-	it.folder.Holds = file
+	it.folder.RequiredEntry = file
 	it.result.Apart = read.Apart
 	d.Stream = true
 	d.Files, d.Bytes = read.Files, read.Bytes
@@ -182,9 +182,9 @@ func (b *batch) spoolStreamOnHost(ctx context.Context, s stream, q spoolRequest)
 // pipeStreamToRestic runs a separate restic process on the host, into which the helper pipes the stream. It returns the
 // ID of the snapshot.
 func (b *batch) pipeStreamToRestic(ctx context.Context, s stream, run host.ResticStream) (string, streamed, error) {
-	report := streamReport{restic: restic.Report{Progress: b.newProgressCallback()}}
-	run.Lines = report.parseLine
-	snapshot, err := b.serveRepository(ctx, "", func(ctx context.Context, link host.ResticLink) error {
+	report := streamReport{restic: restic.BackupReport{Progress: b.newProgressCallback()}}
+	run.HandleLine = report.parseLine
+	snapshot, err := b.serveRepository(ctx, "", func(ctx context.Context, link host.ResticConnection) error {
 		return b.host.BackUpStream(ctx, run, link)
 	})
 	read, err := report.result(s, err)
@@ -193,14 +193,14 @@ func (b *batch) pipeStreamToRestic(ctx context.Context, s stream, run host.Resti
 
 // streamReport collects the output of the helper that writes a stream, and of the restic process that stores it.
 type streamReport struct {
-	restic  restic.Report
+	restic  restic.BackupReport
 	outcome *streamOutcome
 }
 
 func (r *streamReport) parseLine(line string) bool {
 	_, text, is := strings.Cut(line, outcomePrefix)
 	if !is {
-		return r.restic.Line(line)
+		return r.restic.ParseLine(line)
 	}
 	var outcome streamOutcome
 	if json.Unmarshal([]byte(text), &outcome) != nil {
@@ -225,9 +225,9 @@ func (r *streamReport) result(s stream, failed error) (streamed, error) {
 	case o == nil:
 		return streamed{}, fmt.Errorf("%s: requeen's helper exited on the host before it finished reading %s: "+
 			"it was killed, or RQ_HELPER names another version", d.Node, d.ID())
-	case o.Read.Size != r.restic.Content:
+	case o.Read.Size != r.restic.ContentBytes:
 		return streamed{}, fmt.Errorf("%s: restic has stored %d of the %d bytes of %s",
-			d.Node, r.restic.Content, o.Read.Size, d.ID())
+			d.Node, r.restic.ContentBytes, o.Read.Size, d.ID())
 	}
 	return o.Read, nil
 }

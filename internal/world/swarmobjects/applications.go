@@ -43,7 +43,7 @@ func applicationWithTasks(s *swarm.Service, tasks []swarm.Task) state.Applicatio
 	a.UpdatedAt = s.UpdatedAt
 	isScaled := a.Replicas > 0 || a.Mode == state.ModeGlobal
 	if isScaled && len(a.Tasks) == 0 {
-		a.Finished = isAllowedToFinish(s) && WorkDone(tasks) > 0
+		a.Finished = isAllowedToFinish(s) && CountCompletedReplicas(tasks) > 0
 	}
 	if a.Finished {
 		newest := slices.MaxFunc(tasks, func(x, y swarm.Task) int { return x.CreatedAt.Compare(y.CreatedAt) })
@@ -88,7 +88,7 @@ func hasEnded(a *state.Application, tasks []swarm.Task) bool {
 func addOutdatedTaskImages(a *state.Application, tasks []swarm.Task) {
 	for _, t := range tasks {
 		if c := t.Spec.ContainerSpec; c != nil && c.Image != a.Image {
-			planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID })
+			planned := lists.FindPointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID })
 			if planned != nil {
 				planned.Image = c.Image
 			}
@@ -125,7 +125,7 @@ func isAllowedToFinish(s *swarm.Service) bool {
 func applicationFromSpec(s *swarm.Service) state.Application {
 	a := state.Application{
 		Name: s.Spec.Name, Stack: s.Spec.Labels[state.StackLabel], Mode: state.ModeReplicated,
-		Excluded: state.OptsOut(s.Spec.Labels), CreatedAt: s.CreatedAt,
+		Excluded: state.OptsOutOfBackup(s.Spec.Labels), CreatedAt: s.CreatedAt,
 	}
 	switch m := s.Spec.Mode; {
 	case m.Global != nil:
@@ -137,7 +137,7 @@ func applicationFromSpec(s *swarm.Service) state.Application {
 	case m.Replicated != nil && m.Replicated.Replicas != nil:
 		a.Replicas = *m.Replicated.Replicas
 	}
-	a.StartsFirst = startsFirst(WithOwnUpdateConfig(s.Spec).UpdateConfig)
+	a.StartsFirst = startsFirst(WithOriginalUpdateConfig(s.Spec).UpdateConfig)
 	if p := s.Spec.TaskTemplate.Placement; p != nil {
 		a.Constraints, a.MaxPerNode = slices.Clone(p.Constraints), p.MaxReplicas
 	}
@@ -149,8 +149,8 @@ func applicationFromSpec(s *swarm.Service) state.Application {
 	}
 	a.Image = c.Image
 	// In a stack file, the labels outside of "deploy:" become the container's labels.
-	a.Excluded = a.Excluded || state.OptsOut(c.Labels)
-	a.Store = cmp.Or(s.Spec.Labels[state.StoreLabel], c.Labels[state.StoreLabel])
+	a.Excluded = a.Excluded || state.OptsOutOfBackup(c.Labels)
+	a.Store = cmp.Or(s.Spec.Labels[state.ReplicatedStoreLabel], c.Labels[state.ReplicatedStoreLabel])
 	a.SentBack = state.SentBack(s.Spec.Labels[state.SentBackLabel])
 	a.MayShrink = cmp.Or(s.Spec.Labels[state.MayShrinkLabel], c.Labels[state.MayShrinkLabel])
 	a.HostnameBoundData = rabbitMQDataWithUnstableHostname(s)
@@ -168,7 +168,7 @@ func applicationFromSpec(s *swarm.Service) state.Application {
 				Type: state.MountVolume, Source: source, ReadOnly: m.ReadOnly, Shared: OnServer(m.VolumeOptions),
 			}
 			if o := m.VolumeOptions; o != nil && o.DriverConfig != nil {
-				v.Device = state.FillService(state.BindDevice(o.DriverConfig.Options), s.ID, s.Spec.Name, s.Spec.Labels)
+				v.Device = state.ExpandServiceTemplate(state.BindDevice(o.DriverConfig.Options), s.ID, s.Spec.Name, s.Spec.Labels)
 			}
 			v.Subpath = Subpath(m)
 			a.Mounts = append(a.Mounts, v)
@@ -204,9 +204,9 @@ func Subpath(m mount.Mount) string {
 }
 
 // MountSource returns the source of a service's mount. It fills in the template placeholders that are the same for all
-// of the service's tasks. Others may remain, so compare the result with state.SourceMatches.
+// of the service's tasks. Others may remain, so compare the result with state.MountSourceMatches.
 func MountSource(s *swarm.Service, m mount.Mount) string {
-	return state.FillService(m.Source, s.ID, s.Spec.Name, s.Spec.Labels)
+	return state.ExpandServiceTemplate(m.Source, s.ID, s.Spec.Name, s.Spec.Labels)
 }
 
 // plannedTasks returns the tasks whose desired state is running or ready, sorted by slot. failed is the task with the
@@ -260,9 +260,9 @@ func previousNodeOfSlot(task *swarm.Task, tasks []swarm.Task) string {
 	return last.NodeID
 }
 
-// WorkDone counts the replicas whose newest task has exited with status 0 and was not restarted. If the restart
+// CountCompletedReplicas counts the replicas whose newest task has exited with status 0 and was not restarted. If the restart
 // condition had called for a restart, the replica would have a newer task.
-func WorkDone(tasks []swarm.Task) (n uint64) {
+func CountCompletedReplicas(tasks []swarm.Task) (n uint64) {
 	newest := map[replicaKey]swarm.Task{}
 	for _, t := range tasks {
 		at := replicaKey{slot: t.Slot}

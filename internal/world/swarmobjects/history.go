@@ -40,17 +40,17 @@ func addUpdateAndRestartHistory(a *state.Application, s *swarm.Service, tasks []
 	addRestartLimits(a, s, tasks)
 	if isAllowedToFinish(s) {
 		a.RestartCondition = string(s.Spec.TaskTemplate.RestartPolicy.Condition)
-		a.Completed = WorkDone(tasks)
+		a.Completed = CountCompletedReplicas(tasks)
 	}
 	// Replicas that run now are tracked separately, because their failed starts may have been long ago.
 	var sinceOfRunning time.Time
 	for _, history := range tasksByReplica(tasks) {
 		for i, t := range history {
-			planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID })
+			planned := lists.FindPointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == t.ID })
 			if planned == nil {
 				continue
 			}
-			planned.Outdated = a.Update != "" && !SameButPlacement(t.Spec, s.Spec.TaskTemplate)
+			planned.Outdated = a.Update != "" && !EqualExceptPlacement(t.Spec, s.Spec.TaskTemplate)
 			if reserved := reservedResources(taskSpecOrTemplate(&t, s)); planned.Outdated && !reserved.IsZero() {
 				planned.Reserved = &reserved
 			}

@@ -16,10 +16,10 @@ func (s *spec) addLabelFields(path string, labels map[string]string) {
 // labelField returns the spec field for a label of an object of the given kind. It hides the value if the value or the
 // key suggests a secret. For a node's label only the value counts, because placement constraints refer to node labels.
 func labelField(kind, key, value string) state.SpecField {
-	if sensitive.IsValue(value) {
+	if sensitive.IsSecretValue(value) {
 		return hidden([]byte(value))
 	}
-	if kind != "node" && sensitive.IsLabel(key, value) {
+	if kind != "node" && sensitive.IsSecretLabel(key, value) {
 		return hidden([]byte(value))
 	}
 	return state.SpecField{Value: value}

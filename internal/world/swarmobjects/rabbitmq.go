@@ -42,5 +42,5 @@ func holdsRabbitMQData(m mount.Mount) bool {
 	if m.ReadOnly || m.Source == "" {
 		return false
 	}
-	return state.Within("/var/lib/rabbitmq/mnesia", path.Clean(m.Target)) && strings.Contains(m.Target, "rabbitmq")
+	return state.IsPathWithin("/var/lib/rabbitmq/mnesia", path.Clean(m.Target)) && strings.Contains(m.Target, "rabbitmq")
 }

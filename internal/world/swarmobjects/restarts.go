@@ -12,10 +12,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// SameButPlacement reports whether two task specs are equal apart from placement and runtime. The placement is ignored
+// EqualExceptPlacement reports whether two task specs are equal apart from placement and runtime. The placement is ignored
 // because the swarm keeps a task if only the placement changes. The runtime is ignored because an engine reports it for
 // a service, but not for its tasks.
-func SameButPlacement(a, b swarm.TaskSpec) bool {
+func EqualExceptPlacement(a, b swarm.TaskSpec) bool {
 	a.Placement, b.Placement = nil, nil
 	a.Runtime, b.Runtime = "", ""
 	return reflect.DeepEqual(a, b)
@@ -53,7 +53,7 @@ func restartLimit(s *swarm.Service, t *swarm.Task, earlier []swarm.Task) (l stat
 		}
 		before := &earlier[l.Attempts]
 		// The spec has changed, so the task comes either from the update or from a restart after the update.
-		if !SameButPlacement(*taskSpecOrTemplate(before, s), *taskSpecOrTemplate(t, s)) {
+		if !EqualExceptPlacement(*taskSpecOrTemplate(before, s), *taskSpecOrTemplate(t, s)) {
 			l.MayBeFewer = true
 			l.Attempts++
 			break
@@ -86,7 +86,7 @@ func mayPrecedeUpdate(s *swarm.Service, t *swarm.Task) bool {
 func addRestartLimits(a *state.Application, s *swarm.Service, tasks []swarm.Task) {
 	for _, history := range tasksByReplica(tasks) {
 		for i := range history {
-			planned := lists.Pointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == history[i].ID })
+			planned := lists.FindPointer(a.Tasks, func(p *state.PlannedTask) bool { return p.ID == history[i].ID })
 			if planned != nil {
 				planned.Restart = restartLimit(s, &history[i], history[i+1:])
 				planned.MayBeForgotten = planned.NodeID == "" && mayPrecedeUpdate(s, &history[i])
@@ -100,7 +100,7 @@ func addRestartLimits(a *state.Application, s *swarm.Service, tasks []swarm.Task
 			a.EndedTasks = append(a.EndedTasks, state.PlannedTask{
 				ID: last.ID, Slot: last.Slot, NodeID: last.NodeID, Restart: limit,
 				IsComplete: last.Status.State == swarm.TaskStateComplete,
-				Outdated:   !SameButPlacement(*taskSpecOrTemplate(last, s), s.Spec.TaskTemplate),
+				Outdated:   !EqualExceptPlacement(*taskSpecOrTemplate(last, s), s.Spec.TaskTemplate),
 			})
 		}
 	}

@@ -15,7 +15,7 @@ import (
 func (o *Objects) Awake() *Objects {
 	for i := range o.Services {
 		spec := &o.Services[i].Spec
-		*spec = WithOwnUpdateConfig(*spec)
+		*spec = WithOriginalUpdateConfig(*spec)
 		if spec.TaskTemplate.ContainerSpec != nil {
 			SetHostname(spec, DeployedHostname(spec))
 		}

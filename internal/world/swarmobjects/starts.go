@@ -14,11 +14,11 @@ import (
 // slot's history means that the slot was scaled away in between, because Swarm forgets the task that it removed.
 const maxTaskReplacementDelay = 30 * time.Second
 
-// StartsOn returns the current attempt and the recent failures of each of a service's replicas on a node, by slot. An
+// ReplicaStartsOnNode returns the current attempt and the recent failures of each of a service's replicas on a node, by slot. An
 // empty nodeID selects all nodes. The result omits the replicas that are not meant to run, that no node can take, or
 // that their node refuses to start. now is the time on the manager that listed the tasks.
-func StartsOn(s *swarm.Service, tasks []swarm.Task, nodeID string, now time.Time) map[int]state.Starts {
-	starts := map[int]state.Starts{}
+func ReplicaStartsOnNode(s *swarm.Service, tasks []swarm.Task, nodeID string, now time.Time) map[int]state.StartHistory {
+	starts := map[int]state.StartHistory{}
 	for replica, history := range tasksByReplica(tasks) {
 		newest := history[0]
 		isOnOtherNode := newest.NodeID != "" && newest.NodeID != nodeID
@@ -31,7 +31,7 @@ func StartsOn(s *swarm.Service, tasks []swarm.Task, nodeID string, now time.Time
 		}
 		switch {
 		case isMeantToRun(newest):
-			current := state.Starts{
+			current := state.StartHistory{
 				Attempt: newest.ID, IsRunning: isUp(newest), Failures: recentFailureLifetimes(s, history),
 			}
 			if current.IsRunning {
@@ -40,7 +40,7 @@ func StartsOn(s *swarm.Service, tasks []swarm.Task, nodeID string, now time.Time
 			starts[replica.slot] = current
 		case newest.Status.State == swarm.TaskStateFailed && mayHaveStoppedRestarting(s, tasks):
 			failures := append([]time.Duration{lifetime(newest)}, recentFailureLifetimes(s, history)...)
-			starts[replica.slot] = state.Starts{Failures: failures}
+			starts[replica.slot] = state.StartHistory{Failures: failures}
 		}
 	}
 	return starts

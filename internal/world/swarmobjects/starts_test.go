@@ -29,30 +29,30 @@ func TestStartsOn(t *testing.T) {
 	for name, c := range map[string]struct {
 		replicas uint64
 		tasks    []swarm.Task
-		want     map[int]state.Starts
+		want     map[int]state.StartHistory
 	}{
 		"a loop with any exit status": {
 			replicas: 1, tasks: []swarm.Task{task(running, 7, 5), task(failed, 13, 6), task(swarm.TaskStateComplete, 20, 7)},
-			want: map[int]state.Starts{1: {Attempt: "7", IsRunning: true, Uptime: 2 * time.Second,
+			want: map[int]state.StartHistory{1: {Attempt: "7", IsRunning: true, Uptime: 2 * time.Second,
 				Failures: []time.Duration{6 * time.Second, 7 * time.Second}}},
 		},
 		"old failures before a task that was scaled away": {
 			replicas: 1, tasks: []swarm.Task{task(ready, 1, 0), task(failed, 9000, 300), task(failed, 9300, 300)},
-			want: map[int]state.Starts{1: {Attempt: "1"}},
+			want: map[int]state.StartHistory{1: {Attempt: "1"}},
 		},
-		"old failures of a service at 0": {tasks: []swarm.Task{task(failed, 9000, 6)}, want: map[int]state.Starts{}},
+		"old failures of a service at 0": {tasks: []swarm.Task{task(failed, 9000, 6)}, want: map[int]state.StartHistory{}},
 		"the restart policy has given up": {
-			replicas: 1, tasks: []swarm.Task{task(failed, 9000, 6)}, want: map[int]state.Starts{1: {Failures: []time.Duration{6 * time.Second}}},
+			replicas: 1, tasks: []swarm.Task{task(failed, 9000, 6)}, want: map[int]state.StartHistory{1: {Failures: []time.Duration{6 * time.Second}}},
 		},
 		"the image is missing": {
-			replicas: 1, tasks: []swarm.Task{task(ready, 1, 0), task(swarm.TaskStateRejected, 6, 5)}, want: map[int]state.Starts{},
+			replicas: 1, tasks: []swarm.Task{task(ready, 1, 0), task(swarm.TaskStateRejected, 6, 5)}, want: map[int]state.StartHistory{},
 		},
 	} {
 		service := &swarm.Service{Spec: swarm.ServiceSpec{Mode: swarm.ServiceMode{Replicated: &swarm.ReplicatedService{Replicas: &c.replicas}}}}
-		if diff := cmp.Diff(c.want, swarmobjects.StartsOn(service, c.tasks, "w1", now)); diff != "" {
+		if diff := cmp.Diff(c.want, swarmobjects.ReplicaStartsOnNode(service, c.tasks, "w1", now)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
-		if elsewhere := swarmobjects.StartsOn(service, c.tasks, "w2", now); len(elsewhere) > 0 {
+		if elsewhere := swarmobjects.ReplicaStartsOnNode(service, c.tasks, "w2", now); len(elsewhere) > 0 {
 			t.Errorf("%s: another node has the starts %v", name, elsewhere)
 		}
 	}

@@ -25,7 +25,7 @@ const (
 func WithStopFirst(
 	spec swarm.ServiceSpec, replacedRollback *swarm.UpdateConfig,
 ) (_ swarm.ServiceSpec, isOverridden bool) {
-	spec = WithOwnUpdateConfig(spec)
+	spec = WithOriginalUpdateConfig(spec)
 	if spec.UpdateConfig == nil {
 		return spec, false
 	}
@@ -48,9 +48,9 @@ func WithStopFirst(
 	return spec, true
 }
 
-// WithOwnUpdateConfig returns spec with the update settings that it had before WithStopFirst, and without the label
+// WithOriginalUpdateConfig returns spec with the update settings that it had before WithStopFirst, and without the label
 // that saved them.
-func WithOwnUpdateConfig(spec swarm.ServiceSpec) swarm.ServiceSpec {
+func WithOriginalUpdateConfig(spec swarm.ServiceSpec) swarm.ServiceSpec {
 	value, isOverridden := spec.Labels[state.StopFirstLabel]
 	if !isOverridden {
 		return spec

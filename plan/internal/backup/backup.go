@@ -55,7 +55,7 @@ func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
 			Live:           live,
 		}
 		if kind == document.Verify {
-			s.Only = n.Only()
+			s.Only = n.IncludedApplications()
 			s.Quick = len(n.Quick) > 0
 			s.AfterRestore = p.In.AfterRestore
 			s.StoredContainers = includedContainers(p.Cluster.Sources.StandaloneContainersOf(n.Block), n.Quick)
@@ -76,7 +76,7 @@ func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
 			}
 		}
 		s.Reason = words.Sentence(reason)
-		p.Add(node, s)
+		p.AddNodeStep(node, s)
 	}
 	if live {
 		step(document.Archive, document.Safe, copyLiveTimeout, fmt.Sprintf("%s. Copies %s's swarm state (%s) on its "+
@@ -95,7 +95,7 @@ func (p *Planner) addSwarmStateSteps(n *cluster.Need, c choice) {
 		name, name, words.Span(maxEngineDowntime(node)))
 	if cluster.NeedsUnlockKey(p.Cluster.Observed, node) {
 		step(document.Start, document.Safe, hosts.StartTimeout, back+". It then waits for the unlock key")
-		step(document.Unlock, document.Safe, hosts.UnlockTimeout, p.hosts.UnlockReason(name))
+		step(document.Unlock, document.Safe, hosts.UnlockTimeout, p.hosts.UnlockStepReason(name))
 	} else {
 		step(document.Start, document.Safe, hosts.StartTimeout, back)
 	}
@@ -126,7 +126,7 @@ func describeStorage(cfg *schema.Config, repository string) string {
 // unmetIfCannotSign returns an unmet goal if the due backup can't be signed, and otherwise nil. The check lets the plan
 // refuse before anything is stopped.
 func (p *Planner) unmetIfCannotSign(n *cluster.Need) *cluster.Unmet {
-	why := p.CannotSign(n.Block.Repository)
+	why := p.SigningProblem(n.Block.Repository)
 	if why == "" {
 		return nil
 	}
@@ -139,25 +139,25 @@ func (p *Planner) unmetIfCannotSign(n *cluster.Need) *cluster.Unmet {
 	}
 }
 
-// MayStore adds an unmet goal if the due backup can't be stored, because locking is disabled or the backup can't be
+// ReportIfCannotStore adds an unmet goal if the due backup can't be stored, because locking is disabled or the backup can't be
 // signed.
-func (p *Planner) MayStore(n *cluster.Need) {
+func (p *Planner) ReportIfCannotStore(n *cluster.Need) {
 	if p.In.NoLock {
-		p.UnmetNeed(n, unmetForDisabledLock(n))
+		p.AddUnmetBackup(n, unmetForDisabledLock(n))
 	} else if u := p.unmetIfCannotSign(n); u != nil {
-		p.UnmetNeed(n, *u)
+		p.AddUnmetBackup(n, *u)
 	}
 }
 
-// Backup adds the steps of one new backup: they read the application data, copy a manager's state, stopping the manager
+// PlanBackup adds the steps of one new backup: they read the application data, copy a manager's state, stopping the manager
 // if necessary, and verify the copy. If the backup is impossible, it adds an unmet goal instead.
-func (p *Planner) Backup(n *cluster.Need) {
-	if p.IsBusy() {
-		p.UnmetNeed(n, cluster.Unmet{
+func (p *Planner) PlanBackup(n *cluster.Need) {
+	if p.IsAnotherRunActive() {
+		p.AddUnmetBackup(n, cluster.Unmet{
 			Code:  diag.RunInProgress,
 			About: n.Goal(),
 			Reason: words.Capital(n.Reason) + ". No manager is stopped while another run is in progress on " +
-				words.List(p.Busy) + ".",
+				words.List(p.BusyNodes) + ".",
 			Remedy: diag.Remedy(diag.RunInProgress),
 		})
 		return
@@ -168,16 +168,16 @@ func (p *Planner) Backup(n *cluster.Need) {
 	}
 	if u == nil && cluster.NeedsUnlockKey(p.Cluster.Observed, c.voter.Node) &&
 		!cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
-		u = p.hosts.NoKey(n.Goal(), c.voter.Node)
+		u = p.hosts.MissingUnlockKeyGoal(n.Goal(), c.voter.Node)
 		if copiesWithoutStopping(n) {
 			u.Reason = fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: "+
 				"no running manager provides it, and cluster.unlock_key is %s. "+
 				"Without the key, a copy of %s can't be checked.",
-				hosts.KeyWord(p.Cluster.Declared.Cluster.UnlockKey), c.voter.Node.Declared.Name)
+				hosts.DescribeUnavailableKey(p.Cluster.Declared.Cluster.UnlockKey), c.voter.Node.Declared.Name)
 		}
 	}
 	if u != nil {
-		p.UnmetNeed(n, *u)
+		p.AddUnmetBackup(n, *u)
 		return
 	}
 	if !copiesWithoutStopping(n) {
@@ -401,7 +401,7 @@ func (p *Planner) reportBackupsWaitingForNodes(needs []*cluster.Need) {
 	for _, n := range needs {
 		isWaiting := n.Due && !n.Met && !n.Unmet
 		if p.Plan.Recovery != nil && isWaiting {
-			p.UnmetNeed(n, cluster.Unmet{
+			p.AddUnmetBackup(n, cluster.Unmet{
 				Code:  diag.NotHealthy,
 				About: n.Goal(),
 				Remedy: "Run requeen apply to bring the nodes back, then plan again. " +
@@ -426,15 +426,15 @@ func unreadableDiscoveredSourceRemedy(s cluster.Coverage) string {
 // reportMissingRestic adds one unmet goal for each machine on which a missing restic keeps sources in late from being
 // backed up.
 func (p *Planner) reportMissingRestic(n *cluster.Need, late []cluster.Coverage) {
-	nodeWithoutRestic := func(s cluster.Coverage) string { return p.Cluster.Sources.ResticLack(s.Source).Node }
-	for _, group := range words.Alike(late, nodeWithoutRestic) {
-		lack := p.Cluster.Sources.ResticLack(group[0].Source)
+	nodeWithoutRestic := func(s cluster.Coverage) string { return p.Cluster.Sources.ResticProblem(s.Source).Node }
+	for _, group := range words.GroupBy(late, nodeWithoutRestic) {
+		lack := p.Cluster.Sources.ResticProblem(group[0].Source)
 		ids := lists.Map(group, func(s cluster.Coverage) string { return s.ID() })
 		goal := SourceFreshnessGoal(n, group[0])
 		if len(group) > 1 {
 			goal.Subject = words.Count(len(group), "source", "sources")
 		}
-		p.Unmet(cluster.Unmet{Code: diag.ResticMissing, About: goal, Node: lack.Node, Remedy: lack.Remedy,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.ResticMissing, About: goal, Node: lack.Node, Remedy: lack.Remedy,
 			Reason: fmt.Sprintf("%s can't be backed up, because %s.", words.Few(ids, 8), lack.Reason)})
 	}
 }
@@ -480,24 +480,24 @@ func (p *Planner) convertToQuickBackup(n *cluster.Need) {
 	n.MakeQuick(p.In.Quick)
 	if unmatched := p.Cluster.Sources.UnmatchedPatterns(n.Quick, n.Block.Included()); len(unmatched) > 0 {
 		names := lists.Filter(p.Cluster.Sources.ApplicationNames(), func(name string) bool {
-			return state.Includes(n.Block.Included(), name)
+			return state.IncludesApplication(n.Block.Included(), name)
 		})
-		p.UnmetNeed(n, cluster.Unmet{
+		p.AddUnmetBackup(n, cluster.Unmet{
 			Code:   diag.BackupPartial,
 			About:  n.Goal(),
 			Reason: fmt.Sprintf("Backup %q does not include %s.", n.Block.Name, words.List(unmatched)),
-			Remedy: words.DidYouMean(unmatched[0], state.ApplicationParts(names),
+			Remedy: words.DidYouMean(unmatched[0], state.ApplicationIDs(names),
 				"Name one of its applications: "+words.Few(names, 20)+"."),
 		})
 	}
 }
 
 func includedContainers(list []state.BackupContainer, only []string) []state.BackupContainer {
-	return slices.DeleteFunc(list, func(c state.BackupContainer) bool { return !state.Includes(only, c.Application) })
+	return slices.DeleteFunc(list, func(c state.BackupContainer) bool { return !state.IncludesApplication(only, c.Application) })
 }
 
 func (p *Planner) databasesWithoutVolume(only []string) []state.Database {
 	return lists.Filter(p.Cluster.Sources.UnprotectedDatabases(), func(db state.Database) bool {
-		return state.Includes(only, p.Cluster.Workloads.ApplicationOf(db.Name))
+		return state.IncludesApplication(only, p.Cluster.Workloads.ApplicationOf(db.Name))
 	})
 }

@@ -234,7 +234,7 @@ func trimmed(list []string) []string {
 
 // obstacles are asked in this order; the first that is in the way is named.
 var obstacles = []func(*cluster.Voter) cluster.Obstacle{
-	notDeclared, notLooked, notRunning, notReachable, notWhole, hosts.NoRoom, hosts.NoClock,
+	notDeclared, notLooked, notRunning, notReachable, notWhole, hosts.FreeSpaceObstacle, hosts.ClockSkewObstacle,
 }
 
 // obstacle is the first thing in the way of copying a manager, the zero value
@@ -242,7 +242,7 @@ var obstacles = []func(*cluster.Voter) cluster.Obstacle{
 func (p *Planner) obstacle(v *cluster.Voter, live bool) cluster.Obstacle {
 	asked := obstacles
 	if !live {
-		asked = append(slices.Clip(obstacles), hosts.NoSwarmMode, p.noHelper) // in the way of a stop alone
+		asked = append(slices.Clip(obstacles), hosts.LiveRestoreObstacle, p.noHelper) // in the way of a stop alone
 	}
 	for _, ask := range asked {
 		if o := ask(v); o.Code != "" {
@@ -324,13 +324,13 @@ func (p *Planner) noHelper(v *cluster.Voter) cluster.Obstacle {
 	if !p.hosts.LacksHelper(v.Node) || v.Node.Declared.Connection.Become == "" && !cluster.NeedsUnlockKey(p.Cluster.Observed, v.Node) {
 		return cluster.Obstacle{}
 	}
-	return cluster.Obstacle{Code: diag.HelperMissing, Text: p.hosts.HelperNeed(v.Node)}
+	return cluster.Obstacle{Code: diag.HelperMissing, Text: p.hosts.DescribeMissingHelper(v.Node)}
 }
 
 // harmedByStop returns the services that the swarm may start without their data while a manager's engine is down, and those
 // that may have fewer replicas afterwards.
 func (p *Planner) harmedByStop(v *cluster.Voter) (strays, down []string) {
-	for _, r := range forecast.Observed(p.Cluster).Restart(v.ID).Changes() {
+	for _, r := range forecast.NewObservedWorld(p.Cluster).SimulateRestart(v.ID).AffectedServices() {
 		runsThere := slices.ContainsFunc(r.Service.Tasks, func(t state.PlannedTask) bool { return t.Running && t.NodeID == v.ID })
 		if r.Outcome == document.WithoutData {
 			strays = append(strays, r.Name)

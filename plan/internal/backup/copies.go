@@ -37,7 +37,7 @@ func (p *Repositories) unlookedCopies(n *cluster.Need) {
 		if r := p.Cluster.Observed.Repository(name); r != nil && r.Problem != nil {
 			reason, fix = r.Problem.Text, r.Problem.Remedy
 		}
-		p.Unmet(cluster.Unmet{Code: diag.RepositoryUnusable, About: copyGoal(n, name), Because: cluster.Cause{Of: cluster.StorageProblem, Name: name},
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.RepositoryUnusable, About: copyGoal(n, name), Because: cluster.Cause{Of: cluster.StorageProblem, Name: name},
 			Reason: fmt.Sprintf("Repository %q can't be used: %s No copy of backup %q can be checked or stored there.", name, words.Sentence(reason), n.Block.Name),
 			Remedy: cmp.Or(fix, diag.Remedy(diag.RepositoryUnusable)) + " The next plan then copies the missing backup there, without stopping a manager."})
 	}
@@ -46,7 +46,7 @@ func (p *Repositories) unlookedCopies(n *cluster.Need) {
 // PlanCopies plans that every repository of a block gets what is in one of them: the
 // backup that the plan makes, or the newest one that is young enough.
 func (p *Repositories) PlanCopies() {
-	for _, n := range p.Wanted() {
+	for _, n := range p.TargetedBackupNeeds() {
 		switch {
 		case len(n.Block.Copies) == 0 || n.Repo == nil:
 		case n.Met:
@@ -73,14 +73,14 @@ func (p *Repositories) PlanCopies() {
 // copyTo plans a copy of a backup, nil of the one that the plan makes; why is a sentence without its full stop.
 func (p *Repositories) copyTo(n *cluster.Need, to *state.Repository, c document.Copying, b *state.Backup, why string) {
 	if u := p.copyRefused(n, to, c, b); u != nil {
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 		return
 	}
 	if !p.sameForm(b, c, to.Name) {
 		why += fmt.Sprintf(". Decrypts it with the identity of repository %q, "+
 			"and stores it with the settings of repository %q", c.From, to.Name)
 	}
-	p.Append(document.Step{Kind: document.CopyBackup, Backup: n.Block.Name, Repository: to.Name, Copy: &c, Risk: document.Safe, TimeoutSeconds: draft.Seconds(copyTimeout),
+	p.AppendStep(document.Step{Kind: document.CopyBackup, Backup: n.Block.Name, Repository: to.Name, Copy: &c, Risk: document.Safe, TimeoutSeconds: draft.Seconds(copyTimeout),
 		Reason: words.Sentence(why)})
 }
 
@@ -129,7 +129,7 @@ func (p *Repositories) cannotCopy(b *state.Backup, c document.Copying, to string
 		return "one of the two repositories is not declared"
 	}
 	same := p.sameForm(b, c, to)
-	if !same && latest.NeverOpened(from) {
+	if !same && latest.LacksIdentity(from) {
 		return fmt.Sprintf("their recipients differ, and repository %q has no identity to decrypt a backup with", from.Name)
 	}
 	if !into.Signs() || same && from.Signs() && SameSet(from.VerifyKeys, into.VerifyKeys) {
@@ -139,13 +139,13 @@ func (p *Repositories) cannotCopy(b *state.Backup, c document.Copying, to string
 		return fmt.Sprintf("repository %q has a verify_key but repository %q has none, "+
 			"and an unsigned backup is never signed later", into.Name, from.Name)
 	}
-	return p.CannotSign(to)
+	return p.SigningProblem(to)
 }
 
 // PlaintextHazard warns of a step that stores a backup unencrypted.
 func (p *Repositories) PlaintextHazard(s document.Step) {
 	if r := p.Cluster.Declared.Repository(s.Repository); r != nil && r.Plaintext {
-		p.Hazard(diag.PlaintextBackup, s.ID, s.Node, "Repository %q is not encrypted (plaintext): anyone who can read it gets the swarm's CA key, secrets and join tokens", s.Repository)
+		p.AddHazard(diag.PlaintextBackup, s.ID, s.Node, "Repository %q is not encrypted (plaintext): anyone who can read it gets the swarm's CA key, secrets and join tokens", s.Repository)
 	}
 }
 

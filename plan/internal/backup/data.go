@@ -92,10 +92,10 @@ func dataCommand(d *cluster.Source, c *schema.Command) document.DataCommand {
 func (p *Data) dataSource(d *cluster.Source) document.DataSource {
 	s := document.DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Image: d.Image,
 		Found: d.Found, Anonymous: d.IsAnonymous, File: d.File, Shared: d.Shared, Bytes: d.Bytes, Layout: d.Layout,
-		Consistency: d.Consistency, PauseSeconds: draft.Seconds(d.Pause), Quiesce: slices.Clone(d.Quiesce),
-		MayShrink: d.Shrinking.IsWhole, MayShrinkFiles: slices.Clone(d.Shrinking.Files), Crashing: p.Cluster.Workloads.CrashingUsers(d), Unused: p.Cluster.Workloads.IsSourceUnused(d),
+		Consistency: d.Consistency, PauseSeconds: draft.Seconds(d.MaxPause), Quiesce: slices.Clone(d.Quiesce),
+		MayShrink: d.Shrinking.CoversWholeSource, MayShrinkFiles: slices.Clone(d.Shrinking.FilePatterns), Crashing: p.Cluster.Workloads.CrashingUsers(d), Unused: p.Cluster.Workloads.IsSourceUnused(d),
 		Incremental: d.Incremental, Direct: d.Direct, Exclude: slices.Clone(d.Exclude), TimeoutSeconds: draft.Seconds(d.Timeout), Continue: d.IsOptional}
-	s.IsLeftBehind, s.IsAccepted = d.IsLeftBehind(), p.Cluster.Homes.IsNewlyAccepted(d)
+	s.IsLeftBehind, s.IsAccepted = d.IsOldCopy(), p.Cluster.Homes.IsNewlyAccepted(d)
 	s.IsOtherDirectory, s.IsRenewed = p.Cluster.Homes.DirectoryFault(d).IsOtherDirectory(), p.Cluster.Homes.WasRedeployedWithNewData(d)
 	s.RestoredFrom = p.Cluster.History.RestoredFrom(d, p.In.Now)
 	s.Durability = d.Durability
@@ -105,12 +105,12 @@ func (p *Data) dataSource(d *cluster.Source) document.DataSource {
 	if len(d.Applications) > 0 {
 		s.Application, s.OtherApplications = d.Applications[0], append([]string(nil), d.Applications[1:]...)
 	}
-	for _, o := range d.Owned {
+	for _, o := range d.OwnedPaths {
 		if d.Found && !o.IsFolder { // a panel clones a project's folder anew for each deployment
 			s.Owned = append(s.Owned, state.OwnedPath{Path: o.Path, Applications: o.Applications})
 		}
 	}
-	if d.IsAutomatic {
+	if d.HasAutomaticConsistency {
 		s.Services, s.Containers, s.Databases = slices.Clone(d.Services), slices.Clone(d.Containers), slices.Clone(d.Databases)
 	}
 	if d.Incremental {
@@ -150,7 +150,7 @@ func (p *Data) dataGroupSteps(n *cluster.Need, g dataGroup, fallback *cluster.No
 	waitsForHome := func(name string) bool { return cluster.WaitsForHome(p.Cluster.Observed, name) }
 	g.services = slices.DeleteFunc(g.services, waitsForHome) // the end of a stop would untie them
 	step := func(kind document.Kind, risk document.Risk, timeout time.Duration, work document.DataWork, reason string) {
-		p.Add(at, document.Step{Kind: kind, With: with, Backup: n.Block.Name, Repository: n.Block.Repository, Data: &work, Risk: risk,
+		p.AddNodeStep(at, document.Step{Kind: kind, With: with, Backup: n.Block.Name, Repository: n.Block.Repository, Data: &work, Risk: risk,
 			TimeoutSeconds: draft.Seconds(timeout), Reason: words.Sentence(reason)})
 	}
 	names := sourceNames(g.sources)
@@ -319,7 +319,7 @@ func (p *Data) wayBack(d *cluster.Source) string {
 // ResumeHazard tells of services that get back what a cut run took from them.
 func (p *Data) ResumeHazard(s document.Step) {
 	if names := cluster.ServicesLeftStopped(p.Cluster.Observed); s.GivesScaleBack() && len(names) > 0 {
-		p.Hazard(diag.ServicesAtRest, s.ID, "", "%s %s had no tasks since a run was interrupted", words.List(names), words.Plural(len(names), "has", "have"))
+		p.AddHazard(diag.ServicesAtRest, s.ID, "", "%s %s had no tasks since a run was interrupted", words.List(names), words.Plural(len(names), "has", "have"))
 	}
 }
 
@@ -330,7 +330,7 @@ func (p *Data) QuiesceHazards(s document.Step) {
 	if len(s.Data.Services) > 0 {
 		// They are seen down twice: before anything is read, and once more right then.
 		longest := (2*s.Data.StopTime() + dataGroup{sources: s.Data.Sources}.readTime() + time.Minute - 1).Truncate(time.Minute)
-		p.Hazard(diag.ServicesStop, s.ID, "", "%s %s down for up to %s, while %s %s read", words.List(s.Data.Services), words.Plural(len(s.Data.Services), "is", "are"),
+		p.AddHazard(diag.ServicesStop, s.ID, "", "%s %s down for up to %s, while %s %s read", words.List(s.Data.Services), words.Plural(len(s.Data.Services), "is", "are"),
 			words.Span(longest), sourceNames(s.Data.Sources), words.Plural(len(s.Data.Sources), "is", "are"))
 	}
 	if p.Cluster.Observed.Swarm == nil {
@@ -338,7 +338,7 @@ func (p *Data) QuiesceHazards(s document.Step) {
 	}
 	for _, name := range s.Data.Services {
 		if v := p.Cluster.Observed.Swarm.Service(name); v != nil && v.Mode == state.ModeGlobal {
-			p.Hazard(diag.GlobalStops, s.ID, "", "%s is a global service, so it stops on every node", name)
+			p.AddHazard(diag.GlobalStops, s.ID, "", "%s is a global service, so it stops on every node", name)
 		}
 	}
 }
@@ -353,12 +353,12 @@ func (p *Data) ArchiveHazards(s document.Step) {
 		switch {
 		case d.LeftOut != "" && d.Incremental: // warnOfOmittedSources
 		case d.LeftOut != "":
-			p.Hazard(diag.DataLeftOut, s.ID, d.Node, "%s is not in the backup: %s", d.ID(), words.Clause(d.LeftOut))
+			p.AddHazard(diag.DataLeftOut, s.ID, d.Node, "%s is not in the backup: %s", d.ID(), words.Clause(d.LeftOut))
 		case d.Kind == state.DataImage, d.Consistency == state.DataPaused, len(d.Databases) > 0:
 		case d.Found:
 			live = append(live, d.ID())
 		case d.Consistency == state.DataLive:
-			p.Hazard(diag.DataWhileWritten, s.ID, d.Node, "%s on %s may be written to while it is read", d.ID(), d.Node)
+			p.AddHazard(diag.DataWhileWritten, s.ID, d.Node, "%s on %s may be written to while it is read", d.ID(), d.Node)
 		}
 	}
 	if len(live) > 0 {

@@ -17,11 +17,11 @@ import (
 // DeferBackupsUntilAfterRecovery adds to Plan.FirstBackups the due backups that only wait for the plan's recovery, so
 // that the same apply makes them afterwards. It skips backups that would interrupt a service or could miss data.
 func (p *Planner) DeferBackupsUntilAfterRecovery() {
-	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.About == p.GoalLeader() })
+	staysWithoutLeader := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.About == p.LeaderGoal() })
 	if p.Plan.Recovery == nil || p.In.NoLock || staysWithoutLeader {
 		return
 	}
-	for _, n := range p.Wanted() {
+	for _, n := range p.TargetedBackupNeeds() {
 		isWaiting := n.Due && !n.Met && !n.Unmet
 		interrupts := slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
 			return len(s.Quiesce) > 0 || s.Before != nil
@@ -54,7 +54,7 @@ func (p *Planner) AnnounceFollowUpBackups() {
 	if p.Plan.Recovery == nil { // In a recovery, DeferBackupsUntilAfterRecovery has already chosen the backups.
 		reverted = document.RevertedBy(p.Plan, p.Cluster, p.In.Now)
 	}
-	for _, n := range p.Needs {
+	for _, n := range p.BackupNeeds {
 		parts := lists.Filter(reverted, func(part state.RevertedPart) bool {
 			return p.Cluster.History.RecoveryBackupOf(part.ID, p.In.Now).Backup == n.Block.Name &&
 				p.existsAfterSteps(part.ID)
@@ -73,7 +73,7 @@ func (p *Planner) AnnounceFollowUpBackups() {
 // discover data that no application uses.
 func (p *Planner) existsAfterSteps(part string) bool {
 	createsUsers := func(s document.Step) bool { return s.BringsObjects() || s.Kind == document.RestoreContainers }
-	return p.Cluster.Sources.HasPart(part) || slices.ContainsFunc(p.Plan.Steps, createsUsers)
+	return p.Cluster.Sources.HasSourceOrApplication(part) || slices.ContainsFunc(p.Plan.Steps, createsUsers)
 }
 
 // announceBackupAfterRestore adds a backup of the restored parts to Plan.RestoreBackups. If that backup can't run
@@ -126,7 +126,7 @@ func (p *Planner) applicationsCoveringParts(n *cluster.Need, parts []state.Rever
 		if len(owners) == 0 {
 			return nil
 		}
-		if isCovered := len(only) > 0 && state.Includes(only, owners...); !isCovered {
+		if isCovered := len(only) > 0 && state.IncludesApplication(only, owners...); !isCovered {
 			only = append(only, selection.ApplicationPrefix+owners[0])
 		}
 	}
@@ -148,11 +148,11 @@ func (p *Planner) applicationsOwningPart(n *cluster.Need, part string) []string 
 		owners = []string{held.Application}
 	} else {
 		owners = slices.Clone(live.Applications)
-		for _, path := range live.Owned {
+		for _, path := range live.OwnedPaths {
 			owners = append(owners, path.Applications...)
 		}
 	}
-	return lists.Filter(owners, func(name string) bool { return name != "" && state.Includes(n.Block.Included(), name) })
+	return lists.Filter(owners, func(name string) bool { return name != "" && state.IncludesApplication(n.Block.Included(), name) })
 }
 
 // servicesStoppedByBackup returns the services that backup n scales to 0 if it is limited to the applications in only.

@@ -23,7 +23,7 @@ import (
 func (p *Planner) WarnOfInterruptedRuns() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, r := range cluster.InterruptedRuns(p.Cluster.Declared, p.Cluster.Observed, n) {
-			p.Hazard(diag.UnfinishedRun, 0, n.Declared.Name, "Run %s for backup %q was interrupted on %s in phase %s",
+			p.AddHazard(diag.UnfinishedRun, 0, n.Declared.Name, "Run %s for backup %q was interrupted on %s in phase %s",
 				r.ID, r.Backup, n.Declared.Name, r.Phase)
 		}
 	}
@@ -32,7 +32,7 @@ func (p *Planner) WarnOfInterruptedRuns() {
 // addManagerStopHazard adds a hazard about stopping a manager in step s. Its remedy is to copy the manager while it
 // runs.
 func (p *Planner) addManagerStopHazard(code string, s document.Step, format string, args ...any) {
-	p.Hazard(code, s.ID, s.Node, format, args...)
+	p.AddHazard(code, s.ID, s.Node, format, args...)
 	hazard := &p.Plan.Hazards[len(p.Plan.Hazards)-1]
 	hazard.Remedy = `To back up without stopping a manager, write in the backup's swarm block: consistency = "live"`
 }
@@ -59,12 +59,12 @@ func (p *Planner) AddManagerStopHazards(s document.Step) {
 			words.Capital(words.Count(count, "task runs", "tasks run")), s.Node, words.Plural(count, "ends", "end"))
 	}
 	if p.Cluster.Observed.Swarm == nil { // The manager's tasks are unknown without a running swarm.
-		p.hosts.OthersEnd(s.ID, n)
+		p.hosts.WarnOfSurvivorContainers(s.ID, n)
 	} else {
-		p.hosts.OutsidersEnd(s.ID, n, v.Entry.RunningTasks)
+		p.hosts.WarnOfStandaloneContainers(s.ID, n, v.Entry.RunningTasks)
 	}
 	if cluster.NeedsUnlockKey(p.Cluster.Observed, n) {
-		p.Hazard(diag.RebootWhileLocked, s.ID, s.Node, "The swarm is auto-locked. "+
+		p.AddHazard(diag.RebootWhileLocked, s.ID, s.Node, "The swarm is auto-locked. "+
 			"If %s reboots before this plan has unlocked it, it stays locked until someone unlocks it", s.Node)
 	}
 }
@@ -73,7 +73,7 @@ func (p *Planner) AddManagerStopHazards(s document.Step) {
 // it does not contain, or is unencrypted.
 func (p *Planner) AddStoredBackupHazards(s document.Step) {
 	if cluster.NeedsUnlockKey(p.Cluster.Observed, p.Cluster.Membership.Node(s.Node)) && !p.storesUnlockKey(s) {
-		p.Hazard(diag.UnlockKeyElsewhere, s.ID, s.Node,
+		p.AddHazard(diag.UnlockKeyElsewhere, s.ID, s.Node,
 			"The swarm is auto-locked. Backup %q can be restored only with %s, which is not in the backup", s.Backup,
 			p.describeRequiredUnlockKey())
 	}
@@ -102,11 +102,11 @@ func (p *Planner) warnOfSuspectBackupsIn(n *cluster.Need, r *state.Repository) {
 			continue
 		}
 		if len(b.Suspect) > 0 {
-			p.Hazard(diag.SuspectBackup, 0, "", "Backup %s in repository %q is suspect: %s", b.ID, r.Name,
+			p.AddHazard(diag.SuspectBackup, 0, "", "Backup %s in repository %q is suspect: %s", b.ID, r.Name,
 				strings.Join(trimmed(b.Suspect), "; "))
 		}
 		if ahead := b.TakenAt.Sub(p.In.Now); ahead > cluster.MaxSkew {
-			p.Hazard(diag.BackupFromFuture, 0, "", "Backup %s in repository %q is dated %s, which is %s in the future",
+			p.AddHazard(diag.BackupFromFuture, 0, "", "Backup %s in repository %q is dated %s, which is %s in the future",
 				b.ID, r.Name, words.Time(b.TakenAt), words.Span(ahead))
 		}
 	}
@@ -133,7 +133,7 @@ func (p *Planner) storesUnlockKey(s document.Step) bool {
 // could not be checked. It also lists both in the plan.
 func (p *Data) WarnOfUnprotectedData() {
 	wasAsked := slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool { return n.Host.Storage != nil })
-	hasEndedEarly := len(p.Needs) < len(p.Cluster.Declared.Backups) // It is then unknown what the blocks cover.
+	hasEndedEarly := len(p.BackupNeeds) < len(p.Cluster.Declared.Backups) // It is then unknown what the blocks cover.
 	if !wasAsked || hasEndedEarly {
 		return
 	}
@@ -141,8 +141,8 @@ func (p *Data) WarnOfUnprotectedData() {
 		return
 	}
 	var names []string
-	for _, s := range p.Cluster.Sources.Protections(p.Needs) {
-		if s.IsUnprotected() && s.Unreadable == "" {
+	for _, s := range p.Cluster.Sources.Protections(p.BackupNeeds) {
+		if s.IsUnprotected() && s.UnreadableReason == "" {
 			p.Plan.Unprotected = append(p.Plan.Unprotected, document.UnprotectedSource{
 				Source:     s.ID(),
 				Node:       s.Node,
@@ -150,14 +150,14 @@ func (p *Data) WarnOfUnprotectedData() {
 				Services:   s.Services,
 				Containers: s.Containers,
 			})
-			names = append(names, s.Words())
+			names = append(names, s.Describe())
 		}
 	}
 	if len(names) > 0 {
-		p.Hazard(diag.DataUnprotected, 0, "", "No backup holds %s", words.Few(names, 8))
+		p.AddHazard(diag.DataUnprotected, 0, "", "No backup holds %s", words.Few(names, 8))
 	}
 	if ids := p.Cluster.Sources.UncoveredVolumes(); len(ids) > 0 {
-		text, remedy := applications.UncoveredWords(ids)
+		text, remedy := applications.PerTaskVolumesWarning(ids)
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.DataUnprotected, Text: text, Remedy: remedy})
 	}
 	p.warnOfDatabasesWithoutVolume()
@@ -168,7 +168,7 @@ func (p *Data) WarnOfUnprotectedData() {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: w.Code, Text: w.Text, Remedy: w.Remedy})
 		}
 	}
-	if nodes := p.Cluster.Sources.Inventory().Unchecked; len(nodes) > 0 {
+	if nodes := p.Cluster.Sources.Inventory().UnobservedNodes; len(nodes) > 0 {
 		p.Plan.NotChecked = slices.Clone(nodes)
 		for _, group := range p.Cluster.Membership.GroupUnchecked(nodes) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
@@ -209,7 +209,7 @@ func databasesOf(sources []document.DataSource) (list []state.Database) {
 
 // describeDatabaseMethods returns one sentence for each method by which the databases in sources are copied.
 func describeDatabaseMethods(sources []document.DataSource) (text string) {
-	for _, group := range words.Alike(databasesOf(sources), func(db state.Database) string { return db.Method }) {
+	for _, group := range words.GroupBy(databasesOf(sources), func(db state.Database) string { return db.Method }) {
 		text += ". Copies " + data.DatabaseNames(group) + " " + group[0].MethodWords()
 	}
 	return text
@@ -232,7 +232,7 @@ func (p *Data) warnOfPausedDatabases(s document.Step) {
 			limit = time.Duration(d.PauseSeconds) * time.Second
 		}
 	}
-	p.Hazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to %s, while the files are copied on the host",
+	p.AddHazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to %s, while the files are copied on the host",
 		data.DatabaseNames(paused), words.Span(limit))
 }
 
@@ -247,7 +247,7 @@ func (p *Data) warnOfUnsupportedStores(s document.Step) {
 			continue
 		}
 		for _, c := range cluster.WritersOf(p.Cluster.Observed, d.Node, d.Volume, d.Path) {
-			store, found := database.UnsupportedOf(state.ImageRepository(c.Image))
+			store, found := database.UnsupportedStoreForImage(state.ImageRepository(c.Image))
 			if found && !isKeptAtRest {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 					Code:   diag.StoreUnsupported,
@@ -267,7 +267,7 @@ func (p *Data) warnOfUnsupportedStores(s document.Step) {
 // named volume or bind mount.
 func (p *Data) warnOfDatabasesWithoutVolume() {
 	if list := p.Cluster.Sources.UnprotectedDatabases(); len(list) > 0 {
-		p.Hazard(diag.DatabaseHomeless, 0, "", "The files of %s are not in a named volume or a bind mount",
+		p.AddHazard(diag.DatabaseHomeless, 0, "", "The files of %s are not in a named volume or a bind mount",
 			data.DatabaseNames(list))
 	}
 }
@@ -353,13 +353,13 @@ func (p *Data) warnOfPausedContainers(s document.Step) {
 		}
 	}
 	if len(routed) > 0 {
-		p.Hazard(diag.DatabasePaused, s.ID, "", "%s may be paused for a database, "+
+		p.AddHazard(diag.DatabasePaused, s.ID, "", "%s may be paused for a database, "+
 			"and is then unhealthy until its next health check. A proxy such as Traefik drops its route for that time",
 			words.Few(routed, 8))
 	}
 	slices.Sort(users)
 	if users = slices.Compact(users); len(users) > 0 {
-		p.Hazard(diag.ContainersPaused, s.ID, "",
+		p.AddHazard(diag.ContainersPaused, s.ID, "",
 			"%s may be paused for up to %s, if %s files change while they are read", words.Few(users, 8),
 			words.Span(time.Duration(limit)*time.Second), words.Plural(len(users), "its", "their"))
 	}
@@ -369,12 +369,12 @@ func (p *Data) warnOfPausedContainers(s document.Step) {
 // missing restic affects many sources.
 func (p *Data) warnOfOmittedSources(s document.Step) {
 	left := lists.Filter(s.Data.Sources, func(d document.DataSource) bool { return d.Incremental && d.LeftOut != "" })
-	for _, group := range words.Alike(left, func(d document.DataSource) string { return d.LeftOut }) {
+	for _, group := range words.GroupBy(left, func(d document.DataSource) string { return d.LeftOut }) {
 		node := group[0].Node
 		if slices.ContainsFunc(group, func(d document.DataSource) bool { return d.Node != node }) {
 			node = ""
 		}
-		p.Hazard(diag.DataLeftOut, s.ID, node, "%s %s not in the backup: %s",
+		p.AddHazard(diag.DataLeftOut, s.ID, node, "%s %s not in the backup: %s",
 			words.Few(lists.Map(group, document.DataSource.ID), 8),
 			words.Plural(len(group), "is", "are"), words.Clause(group[0].LeftOut))
 	}
@@ -411,13 +411,13 @@ func (p *Data) isContainerBackedUp(n *cluster.Node, c state.LocalContainer) bool
 		return false
 	}
 	return slices.ContainsFunc(p.Cluster.Declared.Backups, func(b schema.Backup) bool {
-		return b.Applications != nil && state.Includes(b.Included(), c.Application()) &&
-			applications.TakesContainer(b.Applications, c.Name, n.Declared.Name)
+		return b.Applications != nil && state.IncludesApplication(b.Included(), c.Application()) &&
+			applications.IncludesContainer(b.Applications, c.Name, n.Declared.Name)
 	})
 }
 
 func (p *Data) isDirectoryBackedUp(n *cluster.Node, dir string) bool {
 	return slices.ContainsFunc(p.Cluster.Sources.All, func(s *cluster.Source) bool {
-		return s.Kind == state.DataDirectory && s.Node == n.Declared.Name && state.Within(dir, s.Path)
+		return s.Kind == state.DataDirectory && s.Node == n.Declared.Name && state.IsPathWithin(dir, s.Path)
 	})
 }

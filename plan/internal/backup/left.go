@@ -35,7 +35,7 @@ func (p *Planner) FinishInterruptedRuns() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		if runs := cluster.InterruptedRuns(p.Cluster.Declared, p.Cluster.Observed, n); len(runs) > 0 && p.bringBack(n, runs) {
 			for _, run := range runs {
-				left = append(left, leftover{n, run, findNeed(p.Needs, run)})
+				left = append(left, leftover{n, run, findNeed(p.BackupNeeds, run)})
 			}
 		}
 	}
@@ -71,15 +71,15 @@ func (p *Planner) inProgress() {
 			if !r.UnitActive && cluster.ActiveLock(p.Cluster.Observed) == nil {
 				continue
 			}
-			p.Busy = lists.AppendNew(p.Busy, n.Declared.Name)
+			p.BusyNodes = lists.AppendNew(p.BusyNodes, n.Declared.Name)
 			u := cluster.Unmet{Code: diag.RunInProgress, About: cluster.Goal{Value: "finish the run " + r.ID + " on " + n.Declared.Name}, Node: n.Declared.Name,
 				Reason: fmt.Sprintf("A run is in progress on %s: %s, phase %s.", n.Declared.Name, r.ID, r.Phase), Remedy: diag.Remedy(diag.RunInProgress)}
-			if need := findNeed(p.Needs, r); need != nil && need.Due && !need.Unmet {
+			if need := findNeed(p.BackupNeeds, r); need != nil && need.Due && !need.Unmet {
 				u.About = need.Goal()
-				p.UnmetNeed(need, u)
+				p.AddUnmetBackup(need, u)
 				continue
 			}
-			p.Unmet(u)
+			p.AddUnmetGoal(u)
 		}
 	}
 }
@@ -93,8 +93,8 @@ func findNeed(needs []*cluster.Need, r state.HostRun) *cluster.Need {
 func (p *Planner) adopt() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, r := range cluster.InterruptedRuns(p.Cluster.Declared, p.Cluster.Observed, n) {
-			need := findNeed(p.Needs, r)
-			if need == nil || need.Unmet || len(need.Sources)+len(need.Only()) > 0 || !p.serves(n, r, need) {
+			need := findNeed(p.BackupNeeds, r)
+			if need == nil || need.Unmet || len(need.Sources)+len(need.IncludedApplications()) > 0 || !p.serves(n, r, need) {
 				continue
 			}
 			if at := stoppedAt(n, r); need.Adopted == "" || at.After(need.AdoptedAt) {
@@ -151,14 +151,14 @@ func (p *Planner) bringBack(n *cluster.Node, runs []state.HostRun) bool {
 		p.unlockLeft(n, last)
 	case cluster.NodeStopped, cluster.NodeDamaged:
 		run, down := p.Cluster.Membership.RunThatStoppedEngine(n, runs)
-		if !down || n.Host.Service.Runs() || p.Cluster.Quorum.WasRecoveredWithout(n) || n.FencedBy() != "" || p.recovery.HoldsOneOfTwo() {
+		if !down || n.Host.Service.Runs() || p.Cluster.Quorum.WasRecoveredWithout(n) || n.FencedBy() != "" || p.recovery.HasCompetingSwarmVersions() {
 			return true // a host that a recovery holds is started by that alone, and one of two versions by a person
 		}
 		if n.State.State == cluster.NodeDamaged {
 			p.stuck(n, run, "its engine is down and must not be started: "+n.State.Reason, n.State.Because)
 			return false
 		}
-		p.Add(n, p.left(document.Start, run, hosts.StartTimeout, fmt.Sprintf("Starts %s's engine again: backup run %s stopped it (%s) and was then interrupted",
+		p.AddNodeStep(n, p.left(document.Start, run, hosts.StartTimeout, fmt.Sprintf("Starts %s's engine again: backup run %s stopped it (%s) and was then interrupted",
 			n.Declared.Name, run.ID, words.Time(run.StoppedAt))))
 		if cluster.NeedsUnlockKey(p.Cluster.Observed, n) {
 			p.unlockLeft(n, run)
@@ -190,7 +190,7 @@ func lockable(cfg *schema.Config, st *state.State, name string) bool {
 func (p *Planner) unlockLeft(n *cluster.Node, r state.HostRun) {
 	goal := cluster.Goal{Value: "unlock the manager " + n.Declared.Name}
 	if !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
-		p.Unmet(*p.hosts.NoKey(goal, n))
+		p.AddUnmetGoal(*p.hosts.MissingUnlockKeyGoal(goal, n))
 		return
 	}
 	v, unlocked := p.Cluster.Quorum.VoterOf(n), p.Cluster.Quorum.Tally()
@@ -198,17 +198,17 @@ func (p *Planner) unlockLeft(n *cluster.Node, r state.HostRun) {
 		unlocked.Up++
 	}
 	if v == nil || unlocked.Spare() < 0 {
-		p.Unmet(cluster.Unmet{Code: diag.ManagerLeftLocked, About: goal, Node: n.Declared.Name,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.ManagerLeftLocked, About: goal, Node: n.Declared.Name,
 			Reason: fmt.Sprintf("%s is locked, and too few managers are up for a quorum. Without a quorum, an unlock would hang its engine.", n.Declared.Name),
 			Remedy: "Bring the other managers back first, then plan again."})
 		return
 	}
-	p.Add(n, p.left(document.Unlock, r, hosts.UnlockTimeout, p.hosts.UnlockReason(n.Declared.Name)))
+	p.AddNodeStep(n, p.left(document.Unlock, r, hosts.UnlockTimeout, p.hosts.UnlockStepReason(n.Declared.Name)))
 	p.Cluster.Quorum.MarkBroughtBack(n)
 }
 
 func (p *Planner) stuck(n *cluster.Node, r state.HostRun, why string, because cluster.Cause) {
-	p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: cluster.Goal{Value: "finish the run " + r.ID + " on " + n.Declared.Name}, Node: n.Declared.Name, Because: because,
+	p.AddUnmetGoal(cluster.Unmet{Code: diag.LeftoverStuck, About: cluster.Goal{Value: "finish the run " + r.ID + " on " + n.Declared.Name}, Node: n.Declared.Name, Because: because,
 		Reason: words.Sentence(fmt.Sprintf("Run %s was interrupted on %s and can't be finished now: %s", r.ID, n.Declared.Name, why)),
 		Remedy: diag.Remedy(diag.LeftoverStuck)})
 }
@@ -219,7 +219,7 @@ func (p *Planner) verifyLeft(l leftover) {
 	s := p.left(document.Verify, l.run, verifyTimeout, fmt.Sprintf("%s. Run %s was interrupted, but its copy on %s (%s) is complete, so no manager is stopped again. %s",
 		p.describeWhyDue(l.need), l.run.ID, l.Declared.Name, words.Time(stoppedAt(l.Node, l.run)), p.describeVerifyStep(l.need)))
 	s.Repository = l.need.Block.Repository // the first of copies that can be used
-	p.Add(l.Node, s)
+	p.AddNodeStep(l.Node, s)
 }
 
 // cleanUp removes what a cut run left, but not while its copy may be the only
@@ -231,14 +231,14 @@ func (p *Planner) cleanUp(l leftover) {
 	if l.run.CopyIntact && l.need != nil && mayStillNeedLocalCopy(l.need, l.run.ID) {
 		return // it serves where the backup that can't be looked at is none
 	}
-	if l.run.CopyIntact && l.need != nil && l.need.Due && p.CannotSign(l.run.Repository) != "" {
+	if l.run.CopyIntact && l.need != nil && l.need.Due && p.SigningProblem(l.run.Repository) != "" {
 		return // it serves once it can be signed
 	}
 	if !l.Host.SwarmDir.Complete() && !p.Cluster.Quorum.IsSwarmUsable() {
 		p.stuck(l.Node, l.run, "its copy may be the last one of the swarm's state, because no manager answers and the host's own swarm directory is incomplete", cluster.Cause{})
 		return
 	}
-	p.Add(l.Node, p.left(document.CleanUp, l.run, cleanUpTimeout, fmt.Sprintf("Permanently deletes what the interrupted run %s left on %s (directory, copy, unit and timer). It is not needed: %s",
+	p.AddNodeStep(l.Node, p.left(document.CleanUp, l.run, cleanUpTimeout, fmt.Sprintf("Permanently deletes what the interrupted run %s left on %s (directory, copy, unit and timer). It is not needed: %s",
 		l.run.ID, l.Declared.Name, p.whyNot(l))))
 }
 
@@ -272,7 +272,7 @@ func (p *Planner) whyNot(l leftover) string {
 func (p *Planner) ResumeServices() {
 	names, traces := cluster.ServicesLeftStopped(p.Cluster.Observed), p.Cluster.Workloads.ServicesWithStopTraces()
 	if len(names)+len(traces) == 0 || p.In.Restore != "" || len(names) == 0 && cluster.ActiveLock(p.Cluster.Observed) != nil ||
-		len(names) > 0 && p.UpToRun(cluster.Goal{Value: "scale " + words.List(names) + " back up"}) {
+		len(names) > 0 && p.DeferToActiveRun(cluster.Goal{Value: "scale " + words.List(names) + " back up"}) {
 		return
 	}
 	via := p.Cluster.Membership.Node(p.Cluster.Observed.Swarm.SeenFrom)
@@ -283,7 +283,7 @@ func (p *Planner) ResumeServices() {
 		return
 	}
 	if via == nil {
-		p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: cluster.Goal{Value: "scale " + words.List(names) + " back up"},
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.LeftoverStuck, About: cluster.Goal{Value: "scale " + words.List(names) + " back up"},
 			Reason: words.Sentence(fmt.Sprintf("An interrupted run left %s scaled to 0, and no manager can be reached to scale %s back up", words.List(names), words.Plural(len(names), "it", "them"))),
 			Remedy: fmt.Sprintf("Make the host of a manager reachable, then plan again. Or type for each service, on a manager: docker service update --label-rm %s --replicas N NAME (N is the value of that label; for a global service, use --constraint-rm %s instead of --replicas)",
 				state.ScaleLabel, state.ScaleConstraint)})
@@ -307,7 +307,7 @@ func (p *Planner) ResumeServices() {
 			reasons = append(reasons, name+" gets its own update settings back, which an earlier run has overridden with stop-first.")
 		}
 	}
-	p.Add(via, document.Step{Kind: document.Resume, Repository: repository, Data: &document.DataWork{Services: append(names, traces...)}, Risk: document.Safe, TimeoutSeconds: draft.Seconds(ResumeTimeout),
+	p.AddNodeStep(via, document.Step{Kind: document.Resume, Repository: repository, Data: &document.DataWork{Services: append(names, traces...)}, Risk: document.Safe, TimeoutSeconds: draft.Seconds(ResumeTimeout),
 		Reason: strings.Join(reasons, " ")})
 }
 

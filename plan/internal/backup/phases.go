@@ -54,19 +54,19 @@ func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, r *
 	return &Planner{d, sources, repositories, &Protection{d, repositories}, finder, checks, r}
 }
 
-// NeededByMove is the reason that a plan gives for a backup which a move to new hosts requires.
-const NeededByMove = "the move needs it"
+// MoveBackupReason is the reason that a plan gives for a backup which a move to new hosts requires.
+const MoveBackupReason = "the move needs it"
 
 // FindDueBackups sets p.Needs to the state of each backup block, including whether a backup is due or requested. move
 // is the move whose data is copied ahead from a new backup, or nil.
 func (p *Planner) FindDueBackups(move *cluster.Move) {
 	isForMove := func(block string) bool { return move != nil && move.Block == block }
-	p.Needs = p.Cluster.DueBackups.Needs(p.In.Now, func(block string) bool {
+	p.BackupNeeds = p.Cluster.DueBackups.Needs(p.In.Now, func(block string) bool {
 		return p.In.Backup && !slices.Contains(p.In.Made, block) || isForMove(block)
 	})
-	for _, n := range p.Needs {
+	for _, n := range p.BackupNeeds {
 		if isForMove(n.Block.Name) {
-			n.Reason = NeededByMove
+			n.Reason = MoveBackupReason
 		}
 		if p.In.First {
 			n.Block.Consistency, n.Block.Keep = schema.ConsistencyLive, nil
@@ -78,9 +78,9 @@ func (p *Planner) FindDueBackups(move *cluster.Move) {
 // ReportBlockedBackups adds an unmet goal for each backup block whose state can't be determined, whose newest backup is
 // suspect, or whose due backup can't be stored.
 func (p *Planner) ReportBlockedBackups() {
-	for _, n := range p.Wanted() {
+	for _, n := range p.TargetedBackupNeeds() {
 		if n.Repo == nil {
-			p.UnmetNeed(n, cluster.UnmetForUnusableRepository(p.Cluster.Observed, n))
+			p.AddUnmetBackup(n, cluster.UnmetForUnusableRepository(p.Cluster.Observed, n))
 			continue
 		}
 		p.Repositories.unlookedCopies(n)
@@ -88,28 +88,28 @@ func (p *Planner) ReportBlockedBackups() {
 		case p.In.AsOf != "":
 			n.Due = false // A past view of the repository can't show whether a backup is due now.
 		case n.Unsure != nil:
-			p.UnmetNeed(n, UnmetForUnreadableBackup(n))
+			p.AddUnmetBackup(n, UnmetForUnreadableBackup(n))
 		case n.Suspect != nil:
-			p.UnmetNeed(n, unmetForSuspectBackup(n))
+			p.AddUnmetBackup(n, unmetForSuspectBackup(n))
 		case n.Due:
-			p.MayStore(n)
+			p.ReportIfCannotStore(n)
 		}
 	}
 }
 
 // PlanDueBackups adds the steps of the backups that are due, unless the plan has a recovery.
 func (p *Planner) PlanDueBackups() {
-	for _, n := range p.Wanted() {
+	for _, n := range p.TargetedBackupNeeds() {
 		isWaiting := n.Due && !n.Met && !n.Unmet
 		if isWaiting && p.Plan.Recovery == nil {
-			p.Backup(n)
+			p.PlanBackup(n)
 		}
 	}
 }
 
 // PruneOnly adds the steps that delete old backups, for a plan that does nothing else.
 func (p *Planner) PruneOnly() {
-	p.Needs = p.Cluster.DueBackups.Needs(p.In.Now, nil)
+	p.BackupNeeds = p.Cluster.DueBackups.Needs(p.In.Now, nil)
 	p.Repositories.pruneAlone()
 }
 
@@ -117,10 +117,10 @@ func (p *Planner) PruneOnly() {
 // until nodes have rejoined.
 func (p *Planner) ReportBackupsWaitingForSwarm() {
 	if p.Cluster.Quorum.IsSwarmUsable() {
-		p.reportBackupsWaitingForNodes(p.Wanted())
+		p.reportBackupsWaitingForNodes(p.TargetedBackupNeeds())
 		return
 	}
-	for _, n := range p.Wanted() {
+	for _, n := range p.TargetedBackupNeeds() {
 		if !n.Due || n.Met || n.Unmet {
 			continue
 		}
@@ -134,10 +134,10 @@ func (p *Planner) ReportBackupsWaitingForSwarm() {
 		if p.Plan.Recovery.MakesCluster() && n.Repo != nil && !p.In.NoLock {
 			u.Reason = words.Capital(n.Reason) + ". The next plan makes the backup."
 		}
-		if p.recovery.BringsLeader() {
+		if p.recovery.RestoresLeader() {
 			u.Remedy = "Run requeen apply to bring the swarm back, then plan again."
 		}
-		p.UnmetNeed(n, u)
+		p.AddUnmetBackup(n, u)
 	}
 }
 
@@ -160,7 +160,7 @@ func (p *Planner) PlanAfterRecovery() {
 		!cluster.NeedsUnlockKey(p.Cluster.Observed, from) {
 		from = nil // Only some managers were locked. Whether this one needs the unlock key is known once it has rejoined.
 	}
-	for _, n := range p.Needs {
+	for _, n := range p.BackupNeeds {
 		if n.Adopted != "" { // The interrupted run's copy is of the cluster before the recovery.
 			n.Met, n.Adopted, n.AdoptedAt = false, "", time.Time{}
 		}
@@ -169,11 +169,11 @@ func (p *Planner) PlanAfterRecovery() {
 		}
 		n.Due, n.Reason = true, "the new cluster has no backup yet"
 		if u := p.unmetIfCannotSign(n); u != nil {
-			p.UnmetNeed(n, *u)
+			p.AddUnmetBackup(n, *u)
 			continue
 		}
-		if n.Block.Applications != nil && !p.recovery.BringsApplications &&
-			p.finder.NewestUsable(p.finder.ProtectsApplications) != nil {
+		if n.Block.Applications != nil && !p.recovery.RestoresApplications &&
+			p.finder.NewestUsable(p.finder.IsFullApplicationBackup) != nil {
 			// The next plan restores the applications, and ReportBackupsWaitingForSwarm tells the operator to run it.
 			continue
 		}
@@ -201,23 +201,23 @@ func (p *Planner) MarkDueIfDataNowReadable() {
 	if p.Plan.Recovery != nil {
 		return // No manager is stopped during a recovery.
 	}
-	for _, n := range p.Wanted() {
+	for _, n := range p.TargetedBackupNeeds() {
 		if n.Newest == nil || n.Due || n.Unmet {
 			continue
 		}
 		p.Cluster.DueBackups.MarkDueForData(n, p.In.Now)
 		if n.Due {
-			p.MayStore(n)
+			p.ReportIfCannotStore(n)
 		}
 	}
 }
 
 // ReportStaleSources adds an unmet goal for each source that has no recent backup and that this plan does not back up.
 func (p *Planner) ReportStaleSources() {
-	if !p.Cluster.Quorum.IsSwarmUsable() || p.Plan.Recovery != nil || p.IsBusy() {
+	if !p.Cluster.Quorum.IsSwarmUsable() || p.Plan.Recovery != nil || p.IsAnotherRunActive() {
 		return
 	}
-	for _, n := range p.Wanted() {
+	for _, n := range p.TargetedBackupNeeds() {
 		if slices.Contains(p.Plan.FirstBackups, n.Block.Name) {
 			continue // That backup is planned once the services run.
 		}
@@ -228,10 +228,10 @@ func (p *Planner) ReportStaleSources() {
 		for _, s := range n.Coverage {
 			isUnread := s.Late && !s.Durability.IsDisposable() && !p.Data.reads(n.Block.Name, s.ID())
 			switch {
-			case isUnread && p.Cluster.Sources.ResticLack(s.Source).Exists():
+			case isUnread && p.Cluster.Sources.ResticProblem(s.Source).Exists():
 				withoutRestic = append(withoutRestic, s)
 			case isUnread || s.Elsewhere != "":
-				p.Unmet(p.unmetForStaleSource(n, s))
+				p.AddUnmetGoal(p.unmetForStaleSource(n, s))
 			}
 		}
 		p.reportMissingRestic(n, withoutRestic)
@@ -241,11 +241,11 @@ func (p *Planner) ReportStaleSources() {
 // limitToApplications turns the requested backups into quick backups if applications are selected. For the other
 // backups, it adds a hazard if an include pattern matches no application.
 func (p *Planner) limitToApplications() {
-	for _, n := range p.Wanted() {
+	for _, n := range p.TargetedBackupNeeds() {
 		if n.Asked && len(p.In.Quick) > 0 {
 			p.convertToQuickBackup(n)
 		} else if unmatched := p.Cluster.Sources.UnmatchedPatterns(n.Block.Included(), nil); len(unmatched) > 0 {
-			p.Hazard(diag.IncludeUnmatched, 0, "", "Backup %q includes %s, but there is no such application",
+			p.AddHazard(diag.IncludeUnmatched, 0, "", "Backup %q includes %s, but there is no such application",
 				n.Block.Name, words.List(unmatched))
 		}
 	}

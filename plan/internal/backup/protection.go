@@ -26,7 +26,7 @@ const recentBackupMaxAge = 48 * time.Hour
 // those that reduce protection first. It does nothing for a plan that applies only a part of the configuration.
 func (p *Protection) RecordSettingChanges() {
 	in := p.In
-	isLimited := p.Partial() || in.Prune || in.Restore != "" || in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
+	isLimited := p.HasTargets() || in.Prune || in.Restore != "" || in.Move.Stage != "" || len(in.Schedules)+len(in.Quick) > 0
 	if isLimited || p.Cluster.Membership.Identity.Problem != nil {
 		return
 	}
@@ -43,7 +43,7 @@ func (p *Protection) RecordSettingChanges() {
 	}
 	for i := range in.Config.Backups {
 		b := &in.Config.Backups[i]
-		changes = append(changes, p.blockChanges(b, lists.Find(p.Needs, func(n *cluster.Need) bool {
+		changes = append(changes, p.blockChanges(b, lists.Find(p.BackupNeeds, func(n *cluster.Need) bool {
 			return n.Block.Name == b.Name
 		}))...)
 	}
@@ -112,14 +112,14 @@ func (p *Protection) appliedSettings(b *schema.Backup) (old state.Protection, is
 	if applied != nil {
 		recorded = append(recorded, applied.Blocks...)
 	}
-	known := lists.Pointer(recorded, func(o *state.Protection) bool { return o.Backup == b.Name })
+	known := lists.FindPointer(recorded, func(o *state.Protection) bool { return o.Backup == b.Name })
 	if known == nil && applied == nil && p.mayInferSettingsFromManifests() {
-		known = protection.OfManifests(p.In.Config, b, func(repository string) *state.Backup {
+		known = protection.EncryptionFromManifests(p.In.Config, b, func(repository string) *state.Backup {
 			return p.newestBackups(repository)[b.Name]
 		})
 		isOfManifests = known != nil
 	}
-	old = *cmp.Or(known, protection.OfOtherBlocks(b, recorded), &old)
+	old = *cmp.Or(known, protection.EncryptionOfOtherBlocks(b, recorded), &old)
 	if schedules[b.Name].Protection != nil {
 		return old, false
 	}
@@ -147,7 +147,7 @@ func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.
 	}
 	changes = append(p.changeForUndeclaredNodes(b), changes...)
 	isKeep := func(c *document.ProtectionChange) bool { return c.Setting == protection.Keep }
-	if c := lists.Pointer(changes, isKeep); c != nil {
+	if c := lists.FindPointer(changes, isKeep); c != nil {
 		p.countDeletions(c, n)
 	}
 	if !isOfManifests {
@@ -157,7 +157,7 @@ func (p *Protection) blockChanges(b *schema.Backup, n *cluster.Need) []document.
 		Backup:     b.Name,
 		Setting:    protection.Keep,
 		OldUnknown: true,
-		New:        protection.Of(p.In.Config, b).Setting(protection.Keep).Values,
+		New:        protection.Summarize(p.In.Config, b).Setting(protection.Keep).Values,
 	}
 	keep.Less = p.countDeletions(&keep, n) > deletionsUnderUnchangedRules
 	return append(changes, keep, document.ProtectionChange{
@@ -213,8 +213,8 @@ func (p *Protection) changeForDroppedSources(b *schema.Backup, isOfManifests boo
 	isDropped := map[string]bool{}
 	for _, s := range p.Cluster.Sources.Protections([]*cluster.Need{{Block: *b,
 		Sources: p.Cluster.Sources.OfBlock(b.Name)}}) {
-		hasOtherCause := s.Labelled || s.Unconnected ||
-			isOfManifests && p.Cluster.Sources.Inventory().IsLeftOut(s.Source, nil)
+		hasOtherCause := s.IsExcludedByLabel || s.NodeLacksConnection ||
+			isOfManifests && p.Cluster.Sources.Inventory().IsExcluded(s.Source, nil)
 		isDropped[s.ID()] = s.Block == "" && !hasOtherCause
 	}
 	var ids []string
@@ -231,8 +231,8 @@ func (p *Protection) changeForDroppedSources(b *schema.Backup, isOfManifests boo
 		}
 	}
 	for _, o := range newest.Containers {
-		isCovered := b.Applications != nil && applications.TakesContainer(b.Applications, o.Name, o.Node) &&
-			state.Includes(b.Included(), o.Application)
+		isCovered := b.Applications != nil && applications.IncludesContainer(b.Applications, o.Name, o.Node) &&
+			state.IncludesApplication(b.Included(), o.Application)
 		if !isCovered {
 			ids = append(ids, o.ID())
 		}

@@ -47,10 +47,10 @@ func applied(t *testing.T, text string, st *state.State) {
 	st.Host("m1").Schedules, st.Host("m2").Schedules = nil, nil
 	for i := range cfg.Backups {
 		b := &cfg.Backups[i]
-		record.Blocks = append(record.Blocks, *protection.Of(cfg, b))
+		record.Blocks = append(record.Blocks, *protection.Summarize(cfg, b))
 		if b.Schedule != nil {
 			s := plantest.Placed(b.Name)
-			s.Protection = protection.Of(cfg, b)
+			s.Protection = protection.Summarize(cfg, b)
 			st.Host(b.Schedule.On).Schedules = []state.HostSchedule{s}
 		}
 	}

@@ -33,16 +33,16 @@ func keepRules(n *cluster.Need, backups []state.Backup, now time.Time) document.
 // PlanPrune plans what goes of each block's backups, after everything else: a backup that
 // the plan makes is counted as there already.
 func (p *Repositories) PlanPrune() {
-	kept := lists.Filter(p.Wanted(), func(n *cluster.Need) bool { return n.Block.Keep != nil })
+	kept := lists.Filter(p.TargetedBackupNeeds(), func(n *cluster.Need) bool { return n.Block.Keep != nil })
 	for _, n := range kept {
 		if p.In.Prune && n.Repo == nil {
-			p.Unmet(cluster.UnmetForUnobservedRepository(p.Cluster.Observed, n, pruneGoal(n), "no backup is deleted there"))
+			p.AddUnmetGoal(cluster.UnmetForUnobservedRepository(p.Cluster.Observed, n, pruneGoal(n), "no backup is deleted there"))
 		}
 	}
 	if wait := p.pruneWaits(); wait != "" {
 		for _, n := range kept {
 			if p.In.Prune && n.Repo != nil {
-				p.Unmet(cluster.Unmet{Code: diag.PruneWaits, About: pruneGoal(n), Reason: words.Sentence(wait), Remedy: diag.Remedy(diag.PruneWaits)})
+				p.AddUnmetGoal(cluster.Unmet{Code: diag.PruneWaits, About: pruneGoal(n), Reason: words.Sentence(wait), Remedy: diag.Remedy(diag.PruneWaits)})
 			}
 		}
 		return
@@ -77,8 +77,8 @@ func (p *Repositories) pruneWaits() string {
 	case !p.Cluster.Quorum.IsSwarmUsable():
 		return fmt.Sprintf("The swarm is %s: %s No backup is deleted until the swarm works again",
 			p.Cluster.Quorum.Condition.Name, words.Sentence(p.Cluster.Quorum.Condition.Reason))
-	case p.IsBusy():
-		return "Another run is in progress on " + words.List(p.Busy) + ". No backup is deleted until it ends"
+	case p.IsAnotherRunActive():
+		return "Another run is in progress on " + words.List(p.BusyNodes) + ". No backup is deleted until it ends"
 	case p.In.NoLock:
 		return "Deleting backups needs their repository's lock, which -lock=false does not take"
 	}
@@ -160,7 +160,7 @@ func (p *Repositories) pruneOne(n *cluster.Need, r *state.Repository) {
 	var stays []document.Judged
 	for _, v := range verdicts {
 		if len(v.For) > 0 {
-			p.Hazard(diag.KeptForData, 0, "",
+			p.AddHazard(diag.KeptForData, 0, "",
 				"Backup %s (%s old) stays in repository %q only because no newer backup in that repository holds %s",
 				v.ID, words.Span(p.In.Now.Sub(v.At)), r.Name, words.List(retention.Names(v.For)))
 			if !slices.ContainsFunc(v.For, func(held retention.Held) bool { return held.Node == "" }) {
@@ -188,7 +188,7 @@ func (p *Repositories) pruneOne(n *cluster.Need, r *state.Repository) {
 		return
 	}
 	if wait := p.recoveryUnlifted(); wait != "" {
-		p.Unmet(cluster.Unmet{Code: diag.PruneWaits, About: cluster.Goal{Value: fmt.Sprintf("delete the %s from %q that no keep rule covers", ofBlock(len(list.Remove), n.Block.Name), r.Name)},
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.PruneWaits, About: cluster.Goal{Value: fmt.Sprintf("delete the %s from %q that no keep rule covers", ofBlock(len(list.Remove), n.Block.Name), r.Name)},
 			Reason: words.Sentence(wait), Remedy: diag.Remedy(diag.PruneWaits)})
 		return
 	}
@@ -201,7 +201,7 @@ func (p *Repositories) pruneOne(n *cluster.Need, r *state.Repository) {
 	if slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) }) {
 		chunks = " restic then prunes the incremental data that no backup needs."
 	}
-	p.Append(document.Step{Kind: document.PruneBackups, Backup: n.Block.Name, Repository: r.Name, Prune: &list, Risk: document.Deletes, TimeoutSeconds: draft.Seconds(pruneTimeout),
+	p.AppendStep(document.Step{Kind: document.PruneBackups, Backup: n.Block.Name, Repository: r.Name, Prune: &list, Risk: document.Deletes, TimeoutSeconds: draft.Seconds(pruneTimeout),
 		Reason: fmt.Sprintf("Your keep rules (%s) no longer cover %d of %s%s. Permanently deletes %s, and leftovers of interrupted uploads.%s",
 			rules, len(list.Remove), ofBlock(len(list.Remove)+len(list.Keep), n.Block.Name), also, words.Plural(len(list.Remove), "it", "them"), chunks)})
 }
@@ -213,9 +213,9 @@ func ofBlock(n int, block string) string {
 
 // pruneAlone is a plan that removes backups and does nothing else.
 func (p *Repositories) pruneAlone() {
-	for _, n := range p.Needs {
+	for _, n := range p.BackupNeeds {
 		if n.Block.Keep != nil && n.Repo == nil {
-			p.UnmetNeed(n, cluster.UnmetForUnusableRepository(p.Cluster.Observed, n))
+			p.AddUnmetBackup(n, cluster.UnmetForUnusableRepository(p.Cluster.Observed, n))
 		} else if n.Block.Keep != nil {
 			p.unlookedCopies(n)
 		}
@@ -229,7 +229,7 @@ func (p *Repositories) PruneHazards(s document.Step) {
 	for _, j := range s.Prune.Remove {
 		ids = append(ids, j.ID)
 	}
-	p.Hazard(diag.BackupsRemoved, s.ID, "", "Permanently deletes %d of %s in repository %q: %s",
+	p.AddHazard(diag.BackupsRemoved, s.ID, "", "Permanently deletes %d of %s in repository %q: %s",
 		len(ids), ofBlock(len(ids)+len(s.Prune.Keep), s.Backup), s.Repository, words.Some(ids))
 }
 
@@ -297,14 +297,14 @@ func (p *Repositories) retainedHazard(n *cluster.Need, r *state.Repository, stay
 	if !tellsTimes(r) {
 		until = "the storage does not report until when; deletion is tried again after " + words.Time(first)
 	}
-	p.Hazard(diag.BackupsRetained, 0, "",
+	p.AddHazard(diag.BackupsRetained, 0, "",
 		"Your keep rules no longer cover %s in repository %q, but the storage's retention policy keeps %s (%s): %s",
 		ofBlock(len(ids), n.Block.Name), r.Name, words.Plural(len(ids), "it", "them"), until, words.Some(ids))
 }
 
 // foundRetention is how long the last copy of a found source stays once no application uses it, whatever
 // the keep rules say: a stack may have been removed by mistake.
-const foundRetention = state.ChangeRetention
+const foundRetention = state.DataChangeRetention
 
 // retired returns the found sources in a repository whose last copy need not stay: images that no service
 // uses any more, and data that have been gone for foundRetention.
@@ -343,12 +343,12 @@ func outOf(backup string) string {
 // retainAcrossGaps keeps the backups that would stay if a recent gap was a jump of the clock. The real time
 // across such a jump is between a moment and max_age, so both ends are tried.
 func (p *Repositories) retainAcrossGaps(n *cluster.Need, r *state.Repository, m cluster.Measure, made []keeping.Coming, verdicts []retention.Verdict) {
-	gaps, held := state.Gaps(n.Block.Name, n.Block.MaxAge, r.Backups, m.Now), 0
+	gaps, held := state.RecentBackupGaps(n.Block.Name, n.Block.MaxAge, r.Backups, m.Now), 0
 	for i, gap := range gaps {
 		for _, interval := range []time.Duration{time.Second, n.Block.MaxAge} {
-			correct := func(at time.Time) time.Time { return state.WithoutGaps(at, gaps[i:], interval) }
+			correct := func(at time.Time) time.Time { return state.TimeWithoutGaps(at, gaps[i:], interval) }
 			for _, other := range judgeCorrected(n, r.Backups, m, made, correct) {
-				v := lists.Pointer(verdicts, func(v *retention.Verdict) bool { return v.ID == other.ID && !v.Keep })
+				v := lists.FindPointer(verdicts, func(v *retention.Verdict) bool { return v.ID == other.ID && !v.Keep })
 				if v != nil && other.Keep && !v.At.After(gap.From) {
 					v.Keep, v.Reason = true, retention.Kept+"the clock may have jumped ahead"
 					held++
@@ -358,8 +358,8 @@ func (p *Repositories) retainAcrossGaps(n *cluster.Need, r *state.Repository, m 
 	}
 	if held > 0 {
 		last := gaps[len(gaps)-1]
-		p.Hazard(diag.ClockMayBeAhead, 0, "", "No backup was made from %s to %s, or the clock has jumped ahead. So repository %q keeps %s longer, at most until %s",
-			words.Time(last.From), words.Time(last.To), r.Name, ofBlock(held, n.Block.Name), last.To.Add(state.ChangeRetention).Format(time.DateOnly))
+		p.AddHazard(diag.ClockMayBeAhead, 0, "", "No backup was made from %s to %s, or the clock has jumped ahead. So repository %q keeps %s longer, at most until %s",
+			words.Time(last.From), words.Time(last.To), r.Name, ofBlock(held, n.Block.Name), last.To.Add(state.DataChangeRetention).Format(time.DateOnly))
 	}
 }
 

@@ -40,7 +40,7 @@ func (s *nightly) run(t *testing.T, night int, ahead time.Duration) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.ID, b.Gaps, b.Misdated = nightID(night), state.Gaps("state", 26*time.Hour, s.backups, b.TakenAt), state.Misdated(s.backups, b.TakenAt)
+	b.ID, b.Gaps, b.Misdated = nightID(night), state.RecentBackupGaps("state", 26*time.Hour, s.backups, b.TakenAt), state.FutureDatedBackupIDs(s.backups, b.TakenAt)
 	b.Changes = verdict.DataChanges(nil, "state", s.backups, b.TakenAt, b.Gaps...)
 	switch {
 	case night <= 62:

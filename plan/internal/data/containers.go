@@ -22,23 +22,23 @@ const containersTimeout = 2 * time.Hour
 
 // Container is a standalone container that is restored from a backup.
 type Container struct {
-	Held state.BackupContainer // Held is the backup's record of the container.
-	Node *cluster.Node         // Node is the node on which the container belongs now.
+	Record state.BackupContainer // Held is the backup's record of the container.
+	Node   *cluster.Node         // Node is the node on which the container belongs now.
 }
 
 // existingContainer returns the container of the same name that exists on the node now. It returns nil if there is
 // none, or if the node's containers were not observed.
 func (c Container) existingContainer() *state.LocalContainer {
-	return c.Node.Host.Storage.Container(c.Held.Name)
+	return c.Node.Host.Storage.Container(c.Record.Name)
 }
 
-// IsThere reports whether the node still has the container that was backed up, and not merely one of the same name.
-func (c Container) IsThere() bool {
-	return c.existingContainer() != nil && c.existingContainer().Origin == c.Held.Origin
+// ExistsOnNode reports whether the node still has the container that was backed up, and not merely one of the same name.
+func (c Container) ExistsOnNode() bool {
+	return c.existingContainer() != nil && c.existingContainer().Origin == c.Record.Origin
 }
 
 func (c Container) isOnNewMachine() bool {
-	return c.Held.Machine != state.MachineMark(c.Node.Host.MachineID)
+	return c.Record.Machine != state.MachineMark(c.Node.Host.MachineID)
 }
 
 // IsLost reports whether the container was lost together with its host or its swarm. It is false if the same machine
@@ -47,7 +47,7 @@ func (c Container) IsLost() bool {
 	if c.isOnNewMachine() {
 		return true
 	}
-	return c.Node.Fresh() && (c.existingContainer() == nil || c.IsThere())
+	return c.Node.Fresh() && (c.existingContainer() == nil || c.ExistsOnNode())
 }
 
 // usesSource reports whether the container needs held, a source of the same backup that is restored to place.
@@ -56,12 +56,12 @@ func (c Container) usesSource(held state.BackupData, place *cluster.Source) bool
 	if !isHere || held.Image != nil {
 		return false
 	}
-	return slices.Contains(held.Containers, c.Held.Name) || anyMountUses(c.Held.Mounts, place)
+	return slices.Contains(held.Containers, c.Record.Name) || anyMountUses(c.Record.Mounts, place)
 }
 
 // anyMountUses reports whether any of the mounts refers to the volume or directory place.
 func anyMountUses(list []state.DataMount, place *cluster.Source) bool {
-	return Uses(&state.Application{Mounts: list}, place)
+	return ServiceMounts(&state.Application{Mounts: list}, place)
 }
 
 // ChooseContainers adds to r the wanted containers, the containers of the interrupted restores that r takes over, and
@@ -70,21 +70,21 @@ func anyMountUses(list []state.DataMount, place *cluster.Source) bool {
 func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (faults []state.Fault, u *cluster.Unmet) {
 	b := r.From.Backup
 	for _, held := range b.Containers {
-		c := Container{Held: held, Node: p.Cluster.Membership.Successor(held.Node, held.NodeID)}
+		c := Container{Record: held, Node: p.Cluster.Membership.Successor(held.Node, held.NodeID)}
 		isSettled := func() bool {
-			return r.Purpose != Recovery && c.IsThere() && (c.existingContainer().Running || !held.Running)
+			return r.Purpose != Recovery && c.ExistsOnNode() && (c.existingContainer().Running || !held.Running)
 		}
 		isTakenOver := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
 			func(o *cluster.PendingRestore) bool {
-				isTaken := slices.Contains(r.InPlaceOf, o.ID) || slices.Contains(r.TakesOver[o.ID], held.ID())
+				isTaken := slices.Contains(r.SupersededRestoreIDs, o.ID) || slices.Contains(r.PartsTakenOverByRestoreID[o.ID], held.ID())
 				return isTaken && slices.Contains(o.Sources, held.ID())
 			})
-		leaveOut := func(text string) { faults = append(faults, state.NotRestored(text, held.ID())) }
+		leaveOut := func(text string) { faults = append(faults, state.NewNotRestoredFault(text, held.ID())) }
 		isContinued := r.Purpose == Continuation && cluster.IsRestorePending(p.Cluster.Observed, held.ID())
-		isAskedFor := p.NamesPart(held.ID()) || r.Purpose == Recovery && p.WantsPart(held.ID())
-		hasSameName := func(o Container) bool { return o.Node == c.Node && o.Held.Name == held.Name }
+		isAskedFor := p.WantsPartExplicitly(held.ID()) || r.Purpose == Recovery && p.WantsPart(held.ID())
+		hasSameName := func(o Container) bool { return o.Node == c.Node && o.Record.Name == held.Name }
 		switch {
-		case state.NamedBy(p.In.Exclude, held.ID()):
+		case state.AnyPatternMatches(p.In.Exclude, held.ID()):
 		case !isReachable(c.Node):
 			if isAskedFor || isTakenOver || isContinued {
 				leaveOut(fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it. "+
@@ -97,7 +97,7 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 				leaveOut(fmt.Sprintf("Container %s is not restored: its data is part of an interrupted restore. "+
 					"To finish that restore: requeen apply.", held.Name))
 			}
-		case r.WithoutImages:
+		case r.ImagesUnreadable:
 			leaveOut(fmt.Sprintf("Container %s is not restored: the backup can't be read from this machine. "+
 				"Once it can be read: requeen apply -restore=%s -only=%s.", held.Name, b.ID, held.ID()))
 		case held.Missing:
@@ -120,22 +120,22 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 // sharedNetworkRefusal returns a refusal if r replaces a container whose network namespace is used by another running
 // container, unless r recreates that other container too. Otherwise it returns nil.
 func (p *Containers) sharedNetworkRefusal(r *Restore) *cluster.Unmet {
-	replacesExisting := func(c Container) bool { return c.existingContainer() != nil && !c.IsThere() }
+	replacesExisting := func(c Container) bool { return c.existingContainer() != nil && !c.ExistsOnNode() }
 	for _, c := range lists.Filter(r.Containers, replacesExisting) {
 		for _, o := range c.Node.Host.Storage.Containers {
 			isMadeAgain := slices.ContainsFunc(r.Containers, func(g Container) bool {
-				return g.Node == c.Node && g.Held.Name == o.Name && !g.IsThere()
+				return g.Node == c.Node && g.Record.Name == o.Name && !g.ExistsOnNode()
 			})
-			isGuest := o.GuestOf != "" && (o.GuestOf == c.existingContainer().ID || o.GuestOf == c.Held.Name)
+			isGuest := o.GuestOf != "" && (o.GuestOf == c.existingContainer().ID || o.GuestOf == c.Record.Name)
 			isUp := o.Running || o.Restarting
 			if isGuest && isUp && !isMadeAgain {
 				return &cluster.Unmet{
 					Code:  diag.SharedPart,
-					About: cluster.Goal{Value: "bring container " + c.Held.Name + " back"},
+					About: cluster.Goal{Value: "bring container " + c.Record.Name + " back"},
 					Reason: fmt.Sprintf("Container %s shares the network of container %s, "+
-						"and could not start after %[2]s is replaced.", o.Name, c.Held.Name),
+						"and could not start after %[2]s is replaced.", o.Name, c.Record.Name),
 					Remedy: fmt.Sprintf("Stop that container, and recreate it afterwards. "+
-						"Or, if it was recreated together with %s, add: -only=application.%s", c.Held.Name,
+						"Or, if it was recreated together with %s, add: -only=application.%s", c.Record.Name,
 						o.Application()),
 				}
 			}
@@ -144,19 +144,19 @@ func (p *Containers) sharedNetworkRefusal(r *Restore) *cluster.Unmet {
 	return nil
 }
 
-// CoversContainer reports whether backup b lists container c, or would have listed c if it had existed at the time.
-func (p *Containers) CoversContainer(b *state.Backup, c state.BackupContainer) bool {
+// BackupCoversContainer reports whether backup b lists container c, or would have listed c if it had existed at the time.
+func (p *Containers) BackupCoversContainer(b *state.Backup, c state.BackupContainer) bool {
 	for _, block := range p.Cluster.Declared.Backups {
 		if block.Name == b.Backup && block.Applications != nil &&
-			applications.TakesContainer(block.Applications, c.Name, c.Node) {
+			applications.IncludesContainer(block.Applications, c.Name, c.Node) {
 			return true
 		}
 	}
 	return b.Container(c.ID()) != nil
 }
 
-// AwayNodes returns the names of the unreachable declared nodes on which the containers of b with the given IDs belong.
-func (p *Containers) AwayNodes(b *state.Backup, ids []string) (names []string) {
+// UnreachableNodes returns the names of the unreachable declared nodes on which the containers of b with the given IDs belong.
+func (p *Containers) UnreachableNodes(b *state.Backup, ids []string) (names []string) {
 	for _, held := range b.Containers {
 		n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
 		if n != nil && !isReachable(n) && slices.Contains(ids, held.ID()) {
@@ -173,18 +173,18 @@ func (p *Containers) waitsForInterruptedRestore(r *Restore, c Container) bool {
 		if !cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
 			return false
 		}
-		if includesSource(r.List, held.ID()) || state.NamedBy(p.In.Exclude, held.ID()) {
+		if includesSource(r.Sources, held.ID()) || state.AnyPatternMatches(p.In.Exclude, held.ID()) {
 			return false
 		}
 		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
 		isBack := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
-			func(o *cluster.PendingRestore) bool { return p.places.IsBack(o.ID, held.ID()) })
+			func(o *cluster.PendingRestore) bool { return p.places.IsSourceRestored(o.ID, held.ID()) })
 		return !isBack && c.usesSource(held, place)
 	})
 }
 
-// IsBack reports whether a host has recorded that the restore with the given ID has finished restoring the source.
-func (p *Places) IsBack(restore, source string) bool {
+// IsSourceRestored reports whether a host has recorded that the restore with the given ID has finished restoring the source.
+func (p *Places) IsSourceRestored(restore, source string) bool {
 	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, restore, source)
 	return was != nil && was.Phase == state.RestoreDone
 }
@@ -193,31 +193,31 @@ func (p *Places) IsBack(restore, source string) bool {
 // without them. It returns a refusal if that data can't be restored.
 func (p *Containers) addMissingDataAndImages(r *Restore) *cluster.Unmet {
 	b := r.From.Backup
-	gone, u := p.places.Restorable(r.From, func(id string) bool {
+	gone, u := p.places.RestorableSources(r.From, func(id string) bool {
 		held := *b.Source(id)
 		place, _ := p.Cluster.Locator.PlaceOf(b, held)
 		// A path that was not observed on its host counts as missing. That is safe, because existing data is not
 		// replaced.
 		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool {
-			return c.usesSource(held, place) && c.Node.Has(place, held) != state.Present
+			return c.usesSource(held, place) && c.Node.PresenceOf(place, held) != state.Present
 		})
 		isOnOtherNodes := held.Shared && p.Cluster.Locator.Presence(b, held) == state.Present
 		if !isNeeded || isOnOtherNodes {
 			return false
 		}
-		return !includesSource(r.List, id) && !state.NamedBy(p.In.Exclude, id)
+		return !includesSource(r.Sources, id) && !state.AnyPatternMatches(p.In.Exclude, id)
 	})
 	for i := range gone {
-		gone[i].Fills = true
+		gone[i].OnlyIfMissing = true
 	}
-	r.List = append(gone, r.List...)
-	isIncluded := func(id string) bool { return !state.NamedBy(p.In.Exclude, id) }
-	for _, load := range p.images.ImageLoads(b, r.To, isIncluded, false) {
+	r.Sources = append(gone, r.Sources...)
+	isIncluded := func(id string) bool { return !state.AnyPatternMatches(p.In.Exclude, id) }
+	for _, load := range p.images.ImageLoads(b, r.Target, isIncluded, false) {
 		isLoaded := slices.ContainsFunc(r.Images, func(o ImageLoad) bool {
-			return o.Held.ID() == load.Held.ID() && o.Tag == load.Tag
+			return o.Source.ID() == load.Source.ID() && o.Tag == load.Tag
 		})
-		load.Fills = true
-		usesImage := func(c Container) bool { return c.Held.Image == load.Held.Image.Reference }
+		load.OnlyIfMissing = true
+		usesImage := func(c Container) bool { return c.Record.Image == load.Source.Image.Reference }
 		if !isLoaded && slices.ContainsFunc(r.Containers, usesImage) {
 			r.Images = append(r.Images, load)
 		}
@@ -241,17 +241,17 @@ func (p *Planner) containersToStop(r Restore) map[*cluster.Node][]document.Conta
 	byNode := map[*cluster.Node][]document.ContainerWork{}
 	for _, n := range p.Cluster.Membership.Nodes {
 		usesRestoredData := func(list []state.DataMount) bool {
-			return slices.ContainsFunc(r.List, func(d Restored) bool {
-				if p.Places.IsBack(r.ID, d.Held.ID()) || d.IsDump() {
+			return slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
+				if p.Places.IsSourceRestored(r.ID, d.Source.ID()) || d.IsDump() {
 					return false
 				}
-				return (d.Node == n || d.Held.Shared) && anyMountUses(list, &d.Place)
+				return (d.Node == n || d.Source.Shared) && anyMountUses(list, &d.Destination)
 			})
 		}
 		if n.Host.Storage == nil { // The node's Docker daemon does not answer until the swarm is recovered.
 			for _, c := range r.Containers {
-				if c.Node == n && !c.isOnNewMachine() && usesRestoredData(c.Held.Mounts) {
-					byNode[n] = append(byNode[n], document.ContainerWork{Name: c.Held.Name})
+				if c.Node == n && !c.isOnNewMachine() && usesRestoredData(c.Record.Mounts) {
+					byNode[n] = append(byNode[n], document.ContainerWork{Name: c.Record.Name})
 				}
 			}
 			continue
@@ -262,7 +262,7 @@ func (p *Planner) containersToStop(r Restore) map[*cluster.Node][]document.Conta
 					usesRestoredData(owner.Mounts)
 			})
 			mustStop := usesRestoredData(o.Mounts) || losesNetwork ||
-				slices.Contains(r.Stopped, state.ContainerID(o.Name, n.Declared.Name))
+				slices.Contains(r.ContainersToStop, state.ContainerID(o.Name, n.Declared.Name))
 			isUp := o.IsStandalone() && (o.Running || o.Restarting)
 			if isUp && mustStop || p.Places.takesOverStoppedContainer(r, state.ContainerID(o.Name, n.Declared.Name)) {
 				byNode[n] = append(byNode[n], document.ContainerWork{Name: o.Name, Start: true})
@@ -279,7 +279,7 @@ func (p *Planner) addStopContainersSteps(r Restore, byNode map[*cluster.Node][]d
 	}
 	for _, n := range p.Cluster.Membership.Nodes {
 		if list := byNode[n]; len(list) > 0 {
-			id := p.Step(n, document.StopContainers, document.Interrupts, stopWorkloadsTimeout,
+			id := p.AddRestoreStep(n, document.StopContainers, document.Interrupts, stopWorkloadsTimeout,
 				document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
 				"Stops %s (%s). They start again once the data is restored", which, words.List(containerNames(list)))
 			p.Plan.Steps[id-1].Containers = list
@@ -293,22 +293,22 @@ func containerNames(list []document.ContainerWork) []string {
 
 // addReadyContainerSteps plans the restore of the containers whose applications need none of the pending data. It
 // returns the other containers, which the caller must plan later.
-func (p *Planner) addReadyContainerSteps(r Restore, containers []Container, pending []Restored) (later []Container) {
+func (p *Planner) addReadyContainerSteps(r Restore, containers []Container, pending []RestoredSource) (later []Container) {
 	waits := func(c Container) bool {
-		return slices.ContainsFunc(pending, func(d Restored) bool {
-			return c.Held.Guest || d.IsDump() || c.usesSource(d.Held, &d.Place)
+		return slices.ContainsFunc(pending, func(d RestoredSource) bool {
+			return c.Record.Guest || d.IsDump() || c.usesSource(d.Source, &d.Destination)
 		})
 	}
 	var now []Container
-	for _, application := range words.Alike(containers, func(c Container) string { return c.Held.Application }) {
+	for _, application := range words.GroupBy(containers, func(c Container) string { return c.Record.Application }) {
 		if slices.ContainsFunc(application, waits) {
 			later = append(later, application...)
 		} else {
 			now = append(now, application...)
 		}
 	}
-	for _, list := range words.Alike(now, func(c Container) string {
-		return c.Node.Declared.Name + " " + p.Places.Holder(r.From, c.Held.Earlier).Repository
+	for _, list := range words.GroupBy(now, func(c Container) string {
+		return c.Node.Declared.Name + " " + p.Places.BackupHoldingPart(r.From, c.Record.Earlier).Repository
 	}) {
 		p.addRestoreContainersStep(r, list)
 	}
@@ -324,22 +324,22 @@ func (p *Planner) addRestoreContainersStep(r Restore, list []Container) {
 	)
 	for _, c := range list {
 		work = append(work, document.ContainerWork{
-			Name:       c.Held.Name,
-			Start:      c.Held.Running,
-			Source:     c.Held.ID(),
-			Backup:     cmp.Or(c.Held.Earlier, r.From.Backup.ID),
+			Name:       c.Record.Name,
+			Start:      c.Record.Running,
+			Source:     c.Record.ID(),
+			Backup:     cmp.Or(c.Record.Earlier, r.From.Backup.ID),
 			Volumes:    p.renamedVolumes(r, c),
 			LoadsImage: r.loadsImageOf(c),
 		})
-		if !c.IsThere() {
-			made = append(made, c.Held.Name)
+		if !c.ExistsOnNode() {
+			made = append(made, c.Record.Name)
 			p.Images.warnOfUnavailableContainerImage(r.From.Backup, c, work[len(work)-1])
 		}
-		if !c.IsThere() && c.existingContainer() != nil {
-			replaced = append(replaced, c.Held.Name)
+		if !c.ExistsOnNode() && c.existingContainer() != nil {
+			replaced = append(replaced, c.Record.Name)
 		}
-		if !c.IsThere() && !c.Held.Running {
-			stopped = append(stopped, c.Held.Name)
+		if !c.ExistsOnNode() && !c.Record.Running {
+			stopped = append(stopped, c.Record.Name)
 		}
 	}
 	risk, sentences := document.Safe, []string{"Starts the containers outside the swarm that were running, " +
@@ -364,15 +364,15 @@ func (p *Planner) addRestoreContainersStep(r Restore, list []Container) {
 			"They are stopped, and kept as NAME-before-%s",
 			words.List(replaced), r.ID))
 	}
-	id := p.Step(list[0].Node, document.RestoreContainers, risk, containersTimeout,
+	id := p.AddRestoreStep(list[0].Node, document.RestoreContainers, risk, containersTimeout,
 		document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "%s", strings.Join(sentences, ". "))
-	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].Containers = p.Places.Holder(r.From,
-		list[0].Held.Earlier).Repository, work
+	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].Containers = p.Places.BackupHoldingPart(r.From,
+		list[0].Record.Earlier).Repository, work
 }
 
 func (r Restore) loadsImageOf(c Container) bool {
 	return slices.ContainsFunc(r.Images, func(l ImageLoad) bool {
-		return l.Held.Image.Reference == c.Held.Image && slices.Contains(l.Nodes, c.Node)
+		return l.Source.Image.Reference == c.Record.Image && slices.Contains(l.Nodes, c.Node)
 	})
 }
 
@@ -384,13 +384,13 @@ func (p *Planner) renamedVolumes(r Restore, c Container) map[string]string {
 	for _, held := range lists.Filter(b.Data, func(d state.BackupData) bool { return d.Anonymous != "" }) {
 		if place, _ := p.Cluster.Locator.PlaceOf(b, held); c.usesSource(held, place) {
 			names[held.Anonymous] = place.Volume
-			owner, target, _ := strings.Cut(state.SourceSubject(held.Name), ":")
+			owner, target, _ := strings.Cut(state.SourceVolumeOrPath(held.Name), ":")
 			mounts := lists.Find(b.Containers, func(o state.BackupContainer) bool {
-				return o.Name == owner && o.Node == c.Held.Node
+				return o.Name == owner && o.Node == c.Record.Node
 			}).Mounts
 			former := lists.Find(mounts, func(m state.DataMount) bool { return m.AnonymousAt == target }).Source
-			isSuperseded := storage != nil && storage.Volume(former) == nil && c.Node.Has(place, held) == state.Present
-			if includesSource(r.List, held.ID()) || isSuperseded {
+			isSuperseded := storage != nil && storage.Volume(former) == nil && c.Node.PresenceOf(place, held) == state.Present
+			if includesSource(r.Sources, held.ID()) || isSuperseded {
 				names[former] = place.Volume
 			}
 		}
@@ -406,11 +406,11 @@ func (p *Planner) renamedVolumes(r Restore, c Container) map[string]string {
 // the time of the backup are left out.
 func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 	for _, c := range r.Containers {
-		if c.Held.Running && !c.Held.Restarting {
+		if c.Record.Running && !c.Record.Restarting {
 			list = append(list, document.ContainerAt{
-				Name:      c.Held.Name,
+				Name:      c.Record.Name,
 				Node:      c.Node.Declared.Name,
-				Unhealthy: c.Held.Unhealthy,
+				Unhealthy: c.Record.Unhealthy,
 			})
 		}
 	}
@@ -424,7 +424,7 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 		}
 		for _, name := range lists.AppendNew(containerNames(stopped[n]), earlier...) {
 			isRestored := slices.ContainsFunc(r.Containers, func(c Container) bool {
-				return c.Node == n && c.Held.Name == name
+				return c.Node == n && c.Record.Name == name
 			})
 			if o := n.Host.Storage.Container(name); !isRestored && o != nil {
 				list = append(list, document.ContainerAt{
@@ -436,27 +436,27 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 		}
 	}
 	return slices.DeleteFunc(list, func(c document.ContainerAt) bool {
-		return r.Objects != nil && slices.Contains(r.Objects.StayStopped, state.ContainerID(c.Name, c.Node))
+		return r.Objects != nil && slices.Contains(r.Objects.ContainersLeftStopped, state.ContainerID(c.Name, c.Node))
 	})
 }
 
-// ContainersHazard adds a hazard for the standalone containers whose data is restored, but whose definitions are not in
+// WarnOfContainersNotInBackup adds a hazard for the standalone containers whose data is restored, but whose definitions are not in
 // the backup.
-func (p *Planner) ContainersHazard(r Restore) {
+func (p *Planner) WarnOfContainersNotInBackup(r Restore) {
 	var names []string
-	for _, d := range r.List {
-		for _, name := range d.Held.Containers {
+	for _, d := range r.Sources {
+		for _, name := range d.Source.Containers {
 			isHeld := slices.ContainsFunc(r.From.Backup.Containers, func(c state.BackupContainer) bool {
 				return c.Name == name
 			})
-			if !isHeld && !state.IsLeftByRestore(name) {
+			if !isHeld && !state.IsRestoreLeftoverName(name) {
 				names = append(names, name)
 			}
 		}
 	}
 	slices.Sort(names)
 	if names = slices.Compact(names); len(names) > 0 {
-		p.Hazard(diag.ContainersNotRestored, 0, "",
+		p.AddHazard(diag.ContainersNotRestored, 0, "",
 			"%s ran outside the swarm. %s data is restored, but the backup does not hold %s",
 			words.Plural(len(names), "The container ", "The containers ")+words.Few(names, 8),
 			words.Plural(len(names), "Its", "Their"), words.Plural(len(names), "the container", "the containers"))

@@ -17,6 +17,6 @@ func descendsFromCopy(later, earlier *state.BackupData) bool {
 	if later.Lasting == nil || earlier.Lasting == nil {
 		return false
 	}
-	compared := earlier.Lasting.Sample.WithinRangeOf(later.Lasting.Sample)
+	compared := earlier.Lasting.Sample.TruncatedToRangeOf(later.Lasting.Sample)
 	return compared.Len() > 0 && later.Lasting.Sample.Lacking(compared)*5 <= compared.Len()
 }

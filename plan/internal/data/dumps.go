@@ -32,7 +32,7 @@ func DumpOf(d *schema.Dump) *state.Dump {
 }
 
 // IsDump reports whether the source is a database dump, and not a volume or directory.
-func (d Restored) IsDump() bool { return d.Place.Dump != nil }
+func (d RestoredSource) IsDump() bool { return d.Destination.Dump != nil }
 
 // nodeForDumpRestore returns the name of the node that stores the record of a dump's restore, and the safety dump of
 // the replaced data. It prefers the node on which an interrupted restore began, then the node of the database service,
@@ -54,14 +54,14 @@ func (p *Places) nodeForDumpRestore(held state.BackupData, cfg *cluster.Source) 
 	return held.Node
 }
 
-// IsRedundant reports whether a restore skips the source held although it is wanted. That applies to a dump whose
+// IsRedundantSource reports whether a restore skips the source held although it is wanted. That applies to a dump whose
 // server's files are restored too, a system directory of the host, an outdated copy, and a local copy whose path is now
 // on a network share. Naming the source in -only generally overrides this.
-func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
+func (p *Places) IsRedundantSource(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	if held.Dump == nil || slices.Contains(p.In.Only, held.ID()) ||
 		cluster.IsRestorePending(p.Cluster.Observed, held.ID()) {
 		isUnwanted := isSystemDirWithoutAppData(b, held) || p.wouldReplaceShare(b, held)
-		return !p.IsSelectable(b, held) || isUnwanted && !slices.Contains(p.In.Only, held.ID())
+		return !p.IsSourceSelectable(b, held) || isUnwanted && !slices.Contains(p.In.Only, held.ID())
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		served := cmp.Or(b.Source(d.ID()+"@"+d.AwayOn), &d) // Only the copy on which a server ran lists its database.
@@ -73,18 +73,18 @@ func (p *Places) IsRedundant(b *state.Backup, held state.BackupData, wanted func
 // dumpSupersedesFiles reports whether dump is a good dump from a newer backup than the server's files, and that newer
 // backup has no intact copy of the files.
 func (p *Places) dumpSupersedesFiles(b *state.Backup, dump, files state.BackupData) bool {
-	if !IsNewer(b, dump, files) || dump.IsDoubtful() {
+	if !IsFromNewerBackup(b, dump, files) || dump.IsDoubtful() {
 		return false
 	}
 	return slices.ContainsFunc(p.Cluster.History.Manifests(), func(o state.Backup) bool {
-		isBroken := o.Grade(files.ID()) == state.GradeTorn || o.Grade(files.ID()) == state.GradeDamaged
+		isBroken := o.Grade(files.ID()) == state.GradeInconsistent || o.Grade(files.ID()) == state.GradeDamaged
 		return o.ID == dump.Earlier && o.CopyOf(files) == nil || o.ID == backupStoring(b, dump).ID && isBroken
 	})
 }
 
-// IsNewer reports whether the source held comes from a newer backup than the source other. Both are listed in b, which
+// IsFromNewerBackup reports whether the source held comes from a newer backup than the source other. Both are listed in b, which
 // may borrow sources from other backups.
-func IsNewer(b *state.Backup, held, other state.BackupData) bool {
+func IsFromNewerBackup(b *state.Backup, held, other state.BackupData) bool {
 	return backupStoring(b, held).TakenAt.After(backupStoring(b, other).TakenAt)
 }
 
@@ -92,7 +92,7 @@ func IsNewer(b *state.Backup, held, other state.BackupData) bool {
 // was taken from.
 func hasConsistentCopyOfServer(dump *state.Dump, copies []state.Database) bool {
 	return slices.ContainsFunc(copies, func(db state.Database) bool {
-		return database.Named(db.Kind).IsDumpedAs(dump.Kind) && db.Name == dump.Service && !db.IsFlawed()
+		return database.KindByName(db.Kind).MatchesDumpKind(dump.Kind) && db.Name == dump.Service && !db.IsFlawed()
 	})
 }
 
@@ -113,7 +113,7 @@ func dumpClientServices(d *schema.Dump, services []state.Application) (names []s
 func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy string) {
 	a := p.Cluster.Workloads.Application(d.Service)
 	comesBack := p.In.Restore != "" && p.WantsPart(selection.PartSwarm) ||
-		slices.ContainsFunc(p.In.Only, selection.IsObject)
+		slices.ContainsFunc(p.In.Only, selection.SelectsSwarmObjects)
 	unknown := slices.DeleteFunc(slices.Clone(d.Clients), func(name string) bool {
 		return p.Cluster.Workloads.Application(name) != nil
 	})
@@ -132,14 +132,14 @@ func (p *Places) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy st
 	return "", ""
 }
 
-func (p *Planner) addRestoreDumpStep(r Restore, d Restored) {
-	b := backupStoring(r.From.Backup, d.Held)
-	dump := DumpOf(d.Place.Dump)
-	isLost := r.Purpose == Recovery && p.Cluster.Locator.DumpedFilesPresence(d.Held) == state.Absent
-	isNew := !r.Replace || d.Fills || isLost
-	risk, current := document.Destructive, "The current data is dumped to a file on "+d.Place.Node+" first"
-	remedy := "To keep the current data, plan with -exclude=" + d.Held.ID() + "."
-	switch was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.Held.ID()); {
+func (p *Planner) addRestoreDumpStep(r Restore, d RestoredSource) {
+	b := backupStoring(r.From.Backup, d.Source)
+	dump := DumpOf(d.Destination.Dump)
+	isLost := r.Purpose == Recovery && p.Cluster.Locator.DumpedFilesPresence(d.Source) == state.Absent
+	isNew := !r.ReplacesExistingData || d.OnlyIfMissing || isLost
+	risk, current := document.Destructive, "The current data is dumped to a file on "+d.Destination.Node+" first"
+	remedy := "To keep the current data, plan with -exclude=" + d.Source.ID() + "."
+	switch was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.Source.ID()); {
 	case was != nil && was.Phase == state.RestoreDone:
 		isNew, risk, current = true, document.Safe, "This was done before the interruption, and is not done again"
 	case isNew:
@@ -158,26 +158,26 @@ func (p *Planner) addRestoreDumpStep(r Restore, d Restored) {
 	payload := document.DataRestore{
 		ID:           r.ID,
 		Backup:       b.ID,
-		Services:     d.Place.Quiesce,
-		Kind:         d.Place.Kind,
-		Name:         d.Place.Name,
+		Services:     d.Destination.Quiesce,
+		Kind:         d.Destination.Kind,
+		Name:         d.Destination.Name,
 		Dump:         dump,
 		ObjectSHA256: d.archive.SHA256,
-		Bytes:        d.Held.Bytes,
-		Files:        d.Held.Files,
-		Replace:      r.Replace && !d.Fills,
+		Bytes:        d.Source.Bytes,
+		Files:        d.Source.Files,
+		Replace:      r.ReplacesExistingData && !d.OnlyIfMissing,
 		Gone:         isNew,
 	}
-	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
-		"Loads %s from backup %s (%s old, %s) into %s. %s", d.Held.ID(), b.ID, age, words.DecimalSize(d.Held.Bytes), how,
+	id := p.AddRestoreStep(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
+		"Loads %s from backup %s (%s old, %s) into %s. %s", d.Source.ID(), b.ID, age, words.DecimalSize(d.Source.Bytes), how,
 		current)
-	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
-	p.warnOfFlawedCopy(id, r, d.Held)
+	p.Plan.Steps[id-1].Repository = p.Places.BackupHoldingPart(r.From, d.Source.Earlier).Repository
+	p.warnOfFlawedCopy(id, r, d.Source)
 	if !isNew {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code:   diag.DataReplaced,
 			Step:   id,
-			Node:   d.Place.Node,
+			Node:   d.Destination.Node,
 			Remedy: remedy,
 			Text: fmt.Sprintf("The current data of %s is replaced by the dump from %s ago (%s). %s.", dump.Service, age,
 				words.Time(b.TakenAt), current),
@@ -185,37 +185,37 @@ func (p *Planner) addRestoreDumpStep(r Restore, d Restored) {
 	}
 }
 
-// KeptDumpHazard adds a hazard for a dump that is not restored because its database service still has its files.
-func (p *Planner) KeptDumpHazard(b *state.Backup, held state.BackupData) {
-	p.Hazard(diag.DataKept, 0, "", "%s is not restored, since %s still has the files of %s. "+
+// WarnOfSkippedDump adds a hazard for a dump that is not restored because its database service still has its files.
+func (p *Planner) WarnOfSkippedDump(b *state.Backup, held state.BackupData) {
+	p.AddHazard(diag.DataKept, 0, "", "%s is not restored, since %s still has the files of %s. "+
 		"To restore it afterwards: requeen plan -restore=%s -only=%[1]s",
 		held.ID(), held.Node, held.Dump.Service, b.ID)
 }
 
-// LackingDumps returns a fault for each dump that a recovery does not load although its server may start without data.
+// FaultsForUnloadedDumps returns a fault for each dump that a recovery does not load although its server may start without data.
 // For a skipped dump whose server still has its files, it adds a hazard instead.
-func (p *Planner) LackingDumps(r Restore) (faults []state.Fault) {
+func (p *Planner) FaultsForUnloadedDumps(r Restore) (faults []state.Fault) {
 	b := r.From.Backup
-	isBrought := func(id string) bool { return includesSource(r.List, id) }
+	isBrought := func(id string) bool { return includesSource(r.Sources, id) }
 	for _, held := range b.Data {
 		switch isUnfed := held.Dump != nil && !isBrought(held.ID()); {
-		case !isUnfed || !p.WantsPart(held.ID()) || p.Places.IsRedundant(b, held, isBrought):
+		case !isUnfed || !p.WantsPart(held.ID()) || p.Places.IsRedundantSource(b, held, isBrought):
 		case p.Cluster.Locator.DumpedFilesPresence(held) == state.Present:
-			p.KeptDumpHazard(b, held)
+			p.WarnOfSkippedDump(b, held)
 		default:
 			text := fmt.Sprintf("%s is not restored, and %s may start without its data. "+
 				"If it does: requeen plan -restore=latest -only=%[1]s", held.ID(), held.Dump.Service)
-			faults = append(faults, state.NotRestored(text, held.ID()))
+			faults = append(faults, state.NewNotRestoredFault(text, held.ID()))
 		}
 	}
 	return faults
 }
 
-// DumpedVolumes returns the existing volumes of the database services whose dumps r does not load. Each service must
+// VolumesOfUnloadedDumps returns the existing volumes of the database services whose dumps r does not load. Each service must
 // run on these volumes again.
-func (p *Planner) DumpedVolumes(r Restore) (list []document.VolumeAt) {
+func (p *Planner) VolumesOfUnloadedDumps(r Restore) (list []document.VolumeAt) {
 	for _, held := range r.From.Backup.Data {
-		if held.Dump == nil || includesSource(r.List, held.ID()) ||
+		if held.Dump == nil || includesSource(r.Sources, held.ID()) ||
 			p.Cluster.Locator.DumpedFilesPresence(held) != state.Present {
 			continue
 		}
@@ -235,15 +235,15 @@ func (p *Planner) DumpedVolumes(r Restore) (list []document.VolumeAt) {
 // service's data. Such a source includes the directories that services mounted from below it, unless the backup has
 // those separately.
 func isSystemDirWithoutAppData(b *state.Backup, held state.BackupData) bool {
-	if !applications.IsHostsOwn(held) {
+	if !applications.IsSystemDirectory(held) {
 		return false
 	}
 	isHeldData := func(m state.DataMount) bool {
 		dir := m.Directory()
-		if dir == "" || !state.Within(dir, state.SourceSubject(held.Name)) {
+		if dir == "" || !state.IsPathWithin(dir, state.SourceVolumeOrPath(held.Name)) {
 			return false
 		}
-		return applications.IsData(dir, "") && !b.Holds(state.DataDirectory+"."+dir)
+		return applications.IsDataPath(dir, "") && !b.Holds(state.DataDirectory+"."+dir)
 	}
 	store := b.Opening.Content()
 	return store == nil ||

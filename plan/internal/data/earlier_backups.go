@@ -22,18 +22,18 @@ func backupStoring(b *state.Backup, held state.BackupData) *state.Backup {
 	return &state.Backup{ID: held.Earlier, TakenAt: held.TakenAt}
 }
 
-// Holder returns the backup with the given ID, from which c has borrowed a part. It prefers a usable copy, and the
+// BackupHoldingPart returns the backup with the given ID, from which c has borrowed a part. It prefers a usable copy, and the
 // repository of c. It returns c if id is "" or is not found.
-func (p *Places) Holder(c *lineage.Candidate, id string) *lineage.Candidate {
+func (p *Places) BackupHoldingPart(c *lineage.Candidate, id string) *lineage.Candidate {
 	if id == "" {
 		return c
 	}
 	var suspect *lineage.Candidate
 	own := p.Cluster.Observed.Repository(c.Repository)
 	for _, r := range append([]*state.Repository{own}, p.Cluster.History.ObservedRepositories()...) {
-		switch b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id && b.Problem == nil }); {
+		switch b := lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == id && b.Problem == nil }); {
 		case b == nil:
-		case lineage.Fault(b, p.In.Now) == "":
+		case lineage.UnusableReason(b, p.In.Now) == "":
 			return &lineage.Candidate{Backup: b, Repository: r.Name}
 		case suspect == nil || suspect.Backup.StoredDamaged():
 			suspect = &lineage.Candidate{Backup: b, Repository: r.Name}
@@ -49,16 +49,16 @@ func (r Restore) IsFromOlderBackup(held state.BackupData) bool {
 
 // warnOfOlderBackups adds hazards for the sources that r takes from an older backup because its own backup lacks them.
 func (p *Planner) warnOfOlderBackups(r Restore) {
-	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool {
-		return !r.IsFromOlderBackup(d.Held) || d.Held.PassedOver != ""
+	earlier := slices.DeleteFunc(slices.Clone(r.Sources), func(d RestoredSource) bool {
+		return !r.IsFromOlderBackup(d.Source) || d.Source.PassedOver != ""
 	})
-	for _, group := range words.Alike(earlier, func(d Restored) string { return d.Held.Earlier }) {
+	for _, group := range words.GroupBy(earlier, func(d RestoredSource) string { return d.Source.Earlier }) {
 		var ids []string
 		for _, d := range group {
-			ids = append(ids, d.Held.ID())
+			ids = append(ids, d.Source.ID())
 		}
-		held := group[0].Held
-		p.Hazard(diag.OlderHoldsData, 0, "", "Backup %s was made without %s. Uses backup %s (%s old) for %s",
+		held := group[0].Source
+		p.AddHazard(diag.OlderHoldsData, 0, "", "Backup %s was made without %s. Uses backup %s (%s old) for %s",
 			r.From.Backup.ID, words.Few(ids, 8),
 			held.Earlier, words.Span(p.In.Now.Sub(held.TakenAt)), words.Plural(len(ids), "it", "them"))
 	}
@@ -68,19 +68,19 @@ func (p *Planner) warnOfOlderBackups(r Restore) {
 // older backup. The service then had no task at the time of the backup only because the node with that data or image
 // was unavailable.
 func (r Restore) wasWaitingForUnavailableNode(a *state.Application) bool {
-	usesEarlier := slices.ContainsFunc(r.List, func(d Restored) bool {
-		return r.IsFromOlderBackup(d.Held) && Uses(a, &d.Place)
+	usesEarlier := slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
+		return r.IsFromOlderBackup(d.Source) && ServiceMounts(a, &d.Destination)
 	}) ||
 		slices.ContainsFunc(r.Images, func(l ImageLoad) bool {
-			return r.IsFromOlderBackup(l.Held) && l.Held.Image.Reference == a.Image
+			return r.IsFromOlderBackup(l.Source) && l.Source.Image.Reference == a.Image
 		})
 	return usesEarlier && a.Mode == state.ModeReplicated && a.Replicas > 0
 }
 
-// ComesAlong returns a predicate that reports whether a source of backup c is restored together with the swarm. A
+// RestoredWithSwarmFilter returns a predicate that reports whether a source of backup c is restored together with the swarm. A
 // source that could not be read during the backup is left out unless -only names it, because nobody can supply it now
 // and it must not block the recovery.
-func (p *Places) ComesAlong(c *lineage.Candidate) func(id string) bool {
+func (p *Places) RestoredWithSwarmFilter(c *lineage.Candidate) func(id string) bool {
 	return func(id string) bool {
 		staysAsItIs := p.In.Restore == "" && p.isStillOnOriginalHost(c.Backup, *c.Backup.Source(id))
 		return p.WantsPart(id) && !staysAsItIs && (slices.Contains(p.In.Only, id) || !wasUnreadableInBackup(c.Backup, id))
@@ -93,10 +93,10 @@ func wasUnreadableInBackup(b *state.Backup, id string) bool {
 	return d != nil && d.Missing
 }
 
-// LackingData adds a hazard for each declared source that the restored backup c does not hold, because services must
+// WarnOfDataNotInBackup adds a hazard for each declared source that the restored backup c does not hold, because services must
 // not silently start without their data. That happens with the first backup after a recovery, and with a backup of
 // another block. The hazard names another backup that holds the source, if there is one.
-func (p *Places) LackingData(c *lineage.Candidate, target *cluster.Node) {
+func (p *Places) WarnOfDataNotInBackup(c *lineage.Candidate, target *cluster.Node) {
 	var list []string
 	for _, d := range p.Cluster.Sources.All {
 		id := d.ID()
@@ -105,19 +105,19 @@ func (p *Places) LackingData(c *lineage.Candidate, target *cluster.Node) {
 		}
 		list = append(list, id)
 		also := ""
-		if other := p.Holding(id, c.Backup, d.Block); other != nil {
+		if other := p.OtherBackupHolding(id, c.Backup, d.Block); other != nil {
 			also = ". Backup " + other.ID + " (" + words.Span(p.In.Now.Sub(other.TakenAt)) +
 				" old) has it. To restore it once the swarm is back: requeen plan -restore=" + other.ID + " -only=" + id
 		}
-		p.Hazard(diag.DataNotHeld, 0, target.Declared.Name,
+		p.AddHazard(diag.DataNotHeld, 0, target.Declared.Name,
 			"Backup %s does not hold %s. Services that use it start with their current data, or with none%s",
 			c.Backup.ID, id, also)
 	}
 }
 
-// Holding returns the newest usable backup of the given block, other than current, that holds the source id, or nil. If
+// OtherBackupHolding returns the newest usable backup of the given block, other than current, that holds the source id, or nil. If
 // current is a safety copy, which belongs to no block, backups of any block qualify.
-func (p *Places) Holding(id string, current *state.Backup, block string) *state.Backup {
+func (p *Places) OtherBackupHolding(id string, current *state.Backup, block string) *state.Backup {
 	c := p.finder.NewestUsable(func(b *state.Backup) bool {
 		id := id
 		if listed := current.Source(id); listed != nil && b.CopyOf(*listed) != nil {
@@ -134,7 +134,7 @@ func (p *Places) Holding(id string, current *state.Backup, block string) *state.
 // otherBackupRemedy returns the remedy for a source that is missing from the backup current. It names another backup
 // that holds the source, if there is one.
 func (p *Places) otherBackupRemedy(id string, current *state.Backup) string {
-	if other := p.Holding(id, current, current.Backup); other != nil {
+	if other := p.OtherBackupHolding(id, current, current.Backup); other != nil {
 		if listed := current.Source(id); listed != nil {
 			id = other.CopyOf(*listed).ID()
 		}
@@ -144,19 +144,19 @@ func (p *Places) otherBackupRemedy(id string, current *state.Backup) string {
 	return "Use another backup."
 }
 
-// Former reconciles r with the interrupted restores that share its sources or services. An interrupted restore ends
+// TakeOverInterruptedRestores reconciles r with the interrupted restores that share its sources or services. An interrupted restore ends
 // together with r if r covers all that is left of it. Otherwise r takes over the parts of its own applications, and the
 // other applications stay stopped. Former returns a refusal if r would start an application without data that the
 // application is waiting for, unless -exclude names that data.
-func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
-	isBrought := func(source string) bool { return includesSource(r.List, source) }
+func (p *Places) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *cluster.Unmet {
+	isBrought := func(source string) bool { return includesSource(r.Sources, source) }
 	isStopped := func(service string) bool {
-		return slices.ContainsFunc(r.List, func(d Restored) bool { return slices.Contains(d.Place.Quiesce, service) })
+		return slices.ContainsFunc(r.Sources, func(d RestoredSource) bool { return slices.Contains(d.Destination.Quiesce, service) })
 	}
 	var own []string
-	for _, d := range r.List {
-		own = append(own, p.applicationsUsingSource(r.From.Backup, d.Held)...)
-		own = append(own, lists.Map(d.Place.Quiesce, p.Cluster.Workloads.ApplicationOf)...)
+	for _, d := range r.Sources {
+		own = append(own, p.applicationsUsingSource(r.From.Backup, d.Source)...)
+		own = append(own, lists.Map(d.Destination.Quiesce, p.Cluster.Workloads.ApplicationOf)...)
 	}
 	for _, former := range cluster.PendingRestores(p.Cluster.Observed) {
 		overlaps := slices.ContainsFunc(slices.Concat(former.Waiting, former.Again), isStopped) ||
@@ -164,17 +164,17 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 		if !overlaps {
 			continue
 		}
-		if former.Rollback != nil && !former.Ending && !p.RollsBack() {
-			return UnfinishedRollback(goal, former)
+		if former.Rollback != nil && !former.Ending && !p.IsRollback() {
+			return UnfinishedRollbackRefusal(goal, former)
 		}
 		left := lists.Filter(former.Sources, func(source string) bool {
 			held := r.From.Backup.Source(source)
 			isUnderShare := held != nil && p.wouldReplaceShare(r.From.Backup, *held)
-			return isDataSourceID(source) && !isBrought(source) && !state.NamedBy(p.In.Exclude, source) && !isUnderShare
+			return isDataSourceID(source) && !isBrought(source) && !state.AnyPatternMatches(p.In.Exclude, source) && !isUnderShare
 		})
 		if former.Ending || len(left) == 0 {
-			r.InPlaceOf = append(r.InPlaceOf, former.ID)
-			r.Withheld = append(r.Withheld, former.Waiting...)
+			r.SupersededRestoreIDs = append(r.SupersededRestoreIDs, former.ID)
+			r.ServicesKeptStopped = append(r.ServicesKeptStopped, former.Waiting...)
 			continue
 		}
 		parts := p.partsOfApplications(former, own)
@@ -185,18 +185,18 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 				About: goal,
 				Reason: fmt.Sprintf("An interrupted restore has not yet restored %s from backup %s. "+
 					"This restore would start %s without that data.", needed[0], former.Backup,
-					cmp.Or(Who(former), "its services")),
+					cmp.Or(DescribePendingServices(former), "its services")),
 				Remedy: fmt.Sprintf("Finish that restore first "+
 					"(requeen plan without -restore), or restore %[1]s too (-only=%[1]s), "+
 					"or go on without it (-exclude=%[1]s).", needed[0]),
 			}
 		}
-		if r.TakesOver == nil {
-			r.TakesOver = map[string][]string{}
+		if r.PartsTakenOverByRestoreID == nil {
+			r.PartsTakenOverByRestoreID = map[string][]string{}
 		}
-		r.TakesOver[former.ID] = lists.AppendNew([]string{},
+		r.PartsTakenOverByRestoreID[former.ID] = lists.AppendNew([]string{},
 			slices.Concat(parts, lists.Filter(former.Sources, isBrought))...)
-		r.Withheld = append(r.Withheld, lists.Filter(former.Waiting, func(service string) bool {
+		r.ServicesKeptStopped = append(r.ServicesKeptStopped, lists.Filter(former.Waiting, func(service string) bool {
 			return slices.Contains(own, p.Cluster.Workloads.ApplicationOf(service))
 		})...)
 	}
@@ -206,7 +206,7 @@ func (p *Places) Former(goal cluster.Goal, r *Restore) *cluster.Unmet {
 // isDataSourceID reports whether the ID of a backup's part names a volume, directory or dump, and not an image,
 // container or service.
 func isDataSourceID(source string) bool {
-	return !state.NamedBy([]string{state.DataImage + ".*", state.ContainerPart + ".*", "service.*"}, source)
+	return !state.AnyPatternMatches([]string{state.DataImage + ".*", state.ContainerIDKind + ".*", "service.*"}, source)
 }
 
 // partsOfApplications returns the IDs of the sources and containers of an interrupted restore that belong to the given
@@ -260,7 +260,7 @@ func (p *Places) applicationsUsingSource(b *state.Backup, held state.BackupData)
 		users = slices.Concat(users, dumpClientServices(place.Dump, services), []string{place.Dump.Service})
 	}
 	for _, a := range services {
-		if Uses(&a, place) {
+		if ServiceMounts(&a, place) {
 			users = append(users, a.Name)
 		}
 	}
@@ -276,8 +276,8 @@ func (p *Places) applicationsUsingSource(b *state.Backup, held state.BackupData)
 // takesOverStoppedContainer reports whether r has to start the container with the given ID, because r takes it over
 // from an interrupted restore that stopped it.
 func (p *Places) takesOverStoppedContainer(r Restore, container string) bool {
-	return len(r.TakesOver) > 0 &&
+	return len(r.PartsTakenOverByRestoreID) > 0 &&
 		slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(former *cluster.PendingRestore) bool {
-			return slices.Contains(r.TakesOver[former.ID], container) && slices.Contains(former.Stopped, container)
+			return slices.Contains(r.PartsTakenOverByRestoreID[former.ID], container) && slices.Contains(former.Stopped, container)
 		})
 }

@@ -31,18 +31,18 @@ type filesRestore struct {
 	paths  []string         // paths are the requested paths, relative to the source.
 }
 
-// FilesStep adds the step that restores the given paths of the one source that -only selects. It returns a refusal if
+// AddRestoreFilesStep adds the step that restores the given paths of the one source that -only selects. It returns a refusal if
 // the step can't be planned, and otherwise nil.
-func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []string) *cluster.Unmet {
+func (p *Planner) AddRestoreFilesStep(goal cluster.Goal, c *lineage.Candidate, paths []string) *cluster.Unmet {
 	f := filesRestore{Draft: p.Draft, goal: goal, backup: c.Backup, paths: paths}
-	wanted := lists.Filter(p.Selectable(c.Backup).Data, func(d state.BackupData) bool {
+	wanted := lists.Filter(p.WithSelectableSources(c.Backup).Data, func(d state.BackupData) bool {
 		return p.WantsPart(d.ID()) && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
 	})
 	if len(wanted) == 0 {
 		return f.refuse(diag.DataUnfit,
 			words.DidYouMean(p.In.Only[0], selection.PartsOf(c.Backup), f.findFileRemedy(paths[0])),
 			"Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.In.Only),
-			words.Few(selection.PartsOf(c.Backup), selection.MostParts))
+			words.Few(selection.PartsOf(c.Backup), selection.MaxListedParts))
 	}
 	isNamedExactly := func(d state.BackupData) bool { return slices.Contains(p.In.Only, d.ID()) }
 	if exact := lists.Filter(wanted, isNamedExactly); len(exact) > 0 {
@@ -51,11 +51,11 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	if len(wanted) > 1 {
 		return f.refuse(diag.FilesUnfit, "Name one of them in -only.",
 			"-files needs one volume or directory, but -only matches %s",
-			words.Few(lists.Map(wanted, state.BackupData.ID), selection.MostParts))
+			words.Few(lists.Map(wanted, state.BackupData.ID), selection.MaxListedParts))
 	}
 	f.source, f.backup = wanted[0], backupStoring(c.Backup, wanted[0])
 	place, placed := p.Cluster.Locator.PlaceOf(c.Backup, f.source)
-	object := lists.Pointer(c.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == f.source.Object })
+	object := lists.FindPointer(c.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == f.source.Object })
 	if f.source.Missing || object == nil {
 		return f.refuse(diag.DataUnfit, f.findFileRemedy(paths[0]), "Backup %s was made without %s", c.Backup.ID,
 			f.source.ID())
@@ -63,7 +63,7 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	if u := cmp.Or(f.sourceRefusal(), f.destinationRefusal(place, placed)); u != nil {
 		return u
 	}
-	chosen := lists.Pointer(p.Cluster.Observed.Chosen, func(o *state.ChosenFiles) bool { return o.Backup == f.backup.ID })
+	chosen := lists.FindPointer(p.Cluster.Observed.Chosen, func(o *state.ChosenFiles) bool { return o.Backup == f.backup.ID })
 	size := ""
 	if chosen == nil { // The step checks that the backup has the files before it changes anything.
 		chosen = &state.ChosenFiles{}
@@ -87,12 +87,12 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 		Files:        chosen.Files,
 		Bytes:        chosen.Bytes,
 	}
-	id := p.Step(n, document.RestoreFiles, document.Destructive, restoreDataTimeout, payload,
+	id := p.AddRestoreStep(n, document.RestoreFiles, document.Destructive, restoreDataTimeout, payload,
 		"Puts %s back into %s on %s, from backup %s (%s old%s). "+
 			"Nothing is stopped, and files that are not in the backup are kept", quotedPathList(paths), f.source.ID(),
 		place.Node, f.backup.ID, age, size)
 	p.Plan.Steps[id-1].Repository = c.Repository
-	p.Hazard(diag.FilesReplaced, id, place.Node, "The requested files of %s are restored as they were %s ago (%s). "+
+	p.AddHazard(diag.FilesReplaced, id, place.Node, "The requested files of %s are restored as they were %s ago (%s). "+
 		"Current files that differ are moved aside, not deleted",
 		f.source.ID(), age, words.Time(f.backup.TakenAt))
 	p.allowChangedSymlinks(id, f.source, MovedLinksOf(c.Backup, f.source, place, n, true),
@@ -102,7 +102,7 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 }
 
 func quotedPathList(paths []string) string {
-	return words.Few(lists.Map(paths, strconv.Quote), selection.MostParts)
+	return words.Few(lists.Map(paths, strconv.Quote), selection.MaxListedParts)
 }
 
 func (f filesRestore) refuse(code, remedy, format string, args ...any) *cluster.Unmet {
@@ -143,7 +143,7 @@ func (f filesRestore) sourceRefusal() *cluster.Unmet {
 func DescribeDatabaseAt(held state.BackupData, name string) string {
 	overlaps := func(dir string) bool {
 		a, b := path.Join("/", name), path.Join("/", dir)
-		return state.Within(a, b) || state.Within(b, a)
+		return state.IsPathWithin(a, b) || state.IsPathWithin(b, a)
 	}
 	_, mayBeSQLite := database.MayBeSQLite(name)
 	for _, db := range held.Databases {
@@ -209,7 +209,7 @@ func (f filesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Sourc
 	for _, c := range storage.Containers {
 		at := slices.IndexFunc(c.Mounts, func(m state.DataMount) bool {
 			isAsked := slices.ContainsFunc(f.paths, func(p string) bool {
-				return state.Within(m.Source, path.Join(top, p))
+				return state.IsPathWithin(m.Source, path.Join(top, p))
 			})
 			seen := storage.Path(m.Source)
 			isDirectory := seen != nil && (seen.Kind == state.PathDirectory || seen.Kind == state.PathEmpty)
@@ -236,25 +236,25 @@ func (f filesRestore) warnOfFileBindMounts(n *cluster.Node, place *cluster.Sourc
 // keeps the middlewares of all applications in one shared file.
 func (p *Planner) addProxyMiddlewareSteps(r Restore) {
 	dir, name := path.Split(panels.MiddlewaresFile)
-	routes := lists.Filter(r.List, func(d Restored) bool {
-		return d.Held.Inside != nil && d.Held.File && path.Dir(d.Place.Path)+"/" == dir
+	routes := lists.Filter(r.Sources, func(d RestoredSource) bool {
+		return d.Source.Inside != nil && d.Source.File && path.Dir(d.Destination.Path)+"/" == dir
 	})
-	byBackupSource := func(d Restored) string { return d.Held.Inside.Source + " " + d.Held.Earlier }
-	for _, list := range words.Alike(routes, byBackupSource) {
+	byBackupSource := func(d RestoredSource) string { return d.Source.Inside.Source + " " + d.Source.Earlier }
+	for _, list := range words.GroupBy(routes, byBackupSource) {
 		d := list[0]
-		from := p.Places.Holder(r.From, d.Held.Earlier)
-		top := strings.TrimSuffix(d.Place.Path, "/"+d.Held.Inside.Path)
+		from := p.Places.BackupHoldingPart(r.From, d.Source.Earlier)
+		top := strings.TrimSuffix(d.Destination.Path, "/"+d.Source.Inside.Path)
 		payload := document.DataRestore{
 			ID:           p.restoreID(from, "middlewares"),
 			Backup:       from.Backup.ID,
-			Kind:         d.Held.Kind,
-			Name:         d.Held.Inside.Source,
+			Kind:         d.Source.Kind,
+			Name:         d.Source.Inside.Source,
 			Path:         top,
 			ObjectSHA256: d.archive.SHA256,
 			Paths:        []string{strings.TrimPrefix(panels.MiddlewaresFile, top+"/")},
-			Routes:       lists.Map(list, func(d Restored) string { return d.Place.Path }),
+			Routes:       lists.Map(list, func(d RestoredSource) string { return d.Destination.Path }),
 		}
-		id := p.Step(d.Node, document.RestoreFiles, document.Safe, restoreDataTimeout, payload,
+		id := p.AddRestoreStep(d.Node, document.RestoreFiles, document.Safe, restoreDataTimeout, payload,
 			"Adds the redirects and logins to %s that the restored routes need, if they are gone. "+
 				"Its other entries stay", name)
 		p.Plan.Steps[id-1].Repository = from.Repository

@@ -30,12 +30,12 @@ func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
 	if len(p.Plan.Recovery.Ties) > 0 {
 		world = p.swarmAfterRecovery(r)
 	}
-	p.World = world
+	p.ForecastWorld = world
 	results := world.Results()
-	list := world.Containers()
+	list := world.ContainerForecasts()
 	problems := map[string][]string{}
-	for i := range r.To.Services {
-		a := &r.To.Services[i]
+	for i := range r.Target.Services {
+		a := &r.Target.Services[i]
 		result := lists.Find(results, func(o forecast.Result) bool { return o.Name == a.Name })
 		f := p.serviceForecast(r, a, result)
 		p.Plan.Services = append(p.Plan.Services, f)
@@ -43,13 +43,13 @@ func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
 			p.Plan.Recovery.Untied = lists.AppendNew(p.Plan.Recovery.Untied, a.Name)
 		}
 		// A service that was crashing may have run on any node, so only services that ran give up data.
-		if result.Outcome == document.WithoutData && result.IsGivenUp() && f.Ran {
+		if result.Outcome == document.WithoutData && result.IsDataUnrecoverable() && f.Ran {
 			isHeld := func(d *state.BackupData) bool { return !d.IsLeftBehind }
 			p.Plan.GivenUp = append(p.Plan.GivenUp, lists.Filter(result.Data, func(id string) bool {
 				return p.Cluster.History.NewestCopy(id, isHeld) == nil
 			})...)
 		}
-		isOfLostManager := p.Plan.Recovery.Rung == document.RungForce && slices.ContainsFunc(result.Homes, r.isLostManager)
+		isOfLostManager := p.Plan.Recovery.Rung == document.RungForce && slices.ContainsFunc(result.HomeNodes, r.isLostManager)
 		switch {
 		case isOfLostManager && result.Outcome.IsTrouble():
 			result.Remedy = lostManagerRemedy(world, result)
@@ -60,7 +60,7 @@ func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
 				problems[text] = append(problems[text], a.Name)
 			}
 		}
-		isHeld := result.Outcome == document.Waits && (isOfLostManager || !result.Homes[0].IsLost())
+		isHeld := result.Outcome == document.Waits && (isOfLostManager || !result.HomeNodes[0].IsLost())
 		if f.Ran && !isHeld && !r.waitsForInactiveNode(a, result) {
 			awaited = append(awaited, a.Name)
 		}
@@ -74,10 +74,10 @@ func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
 	}
 	for _, text := range slices.Sorted(maps.Keys(problems)) {
 		names := problems[text]
-		p.Hazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"),
+		p.AddHazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"),
 			words.Few(names, 8), text)
 	}
-	p.Plan.Applications = forecast.Sorted(list)
+	p.Plan.Applications = forecast.SortByOutcome(list)
 	return awaited, faults
 }
 
@@ -85,7 +85,7 @@ func (p *Planner) Forecast(r Restore) (awaited []string, faults []state.Fault) {
 // document.ServiceWait.SlowToRestart. The plan must already have its forecast.
 func (p *Planner) servicesWithLongRestartDelay(r Restore) (names []string) {
 	for _, f := range p.Plan.Applications {
-		a := state.FindApplication(r.To.Services, f.Name)
+		a := state.FindApplication(r.Target.Services, f.Name)
 		if !f.Container && a != nil && slices.ContainsFunc(a.Tasks, state.PlannedTask.IsSlowToReplace) {
 			names = append(names, f.Name)
 		}
@@ -96,23 +96,23 @@ func (p *Planner) servicesWithLongRestartDelay(r Restore) (names []string) {
 // waitsForInactiveNode reports whether service a can't start until a drained or paused node becomes active, because that
 // node has its data or no active node fits its constraints.
 func (r Restore) waitsForInactiveNode(a *state.Application, result forecast.Result) bool {
-	return slices.ContainsFunc(r.To.eligibleInactiveNodes(a), func(n TargetNode) bool {
-		hasData := result.Outcome == document.Waits && result.Keeper != nil && result.Keeper.Declared == n.Declared
-		return hasData || len(r.To.Takers(a)) == 0
+	return slices.ContainsFunc(r.Target.eligibleInactiveNodes(a), func(n TargetNode) bool {
+		hasData := result.Outcome == document.Waits && result.NodeWithAllData != nil && result.NodeWithAllData.Declared == n.Declared
+		return hasData || len(r.Target.EligibleNodes(a)) == 0
 	})
 }
 
 // swarmAfterRecovery returns a model of the swarm as it will be at the end of the recovery.
 func (p *Planner) swarmAfterRecovery(r Restore) *forecast.World {
 	swarm := forecast.Recovery{
-		Services:    r.To.Services,
-		Constraints: r.To.adaptedConstraints,
-		Steps:       p.Plan.Steps,
-		Ties:        p.Plan.Recovery.Ties,
-		Formers:     lists.Map(r.To.Formers, func(f cluster.Former) state.BackupNode { return f.BackupNode }),
-		IsSpared:    func(m state.DataMount) bool { return p.mountNeedsNoRestore(r, m) },
+		Services:           r.Target.Services,
+		AdaptedConstraints: r.Target.adaptedConstraints,
+		Steps:              p.Plan.Steps,
+		Ties:               p.Plan.Recovery.Ties,
+		FormerNodes:        lists.Map(r.Target.FormerNodes, func(f cluster.FormerNode) state.BackupNode { return f.BackupNode }),
+		NeedsNoRestore:     func(m state.DataMount) bool { return p.mountNeedsNoRestore(r, m) },
 	}
-	for _, n := range slices.Concat(r.To.Nodes, r.To.Inactive) {
+	for _, n := range slices.Concat(r.Target.Nodes, r.Target.Inactive) {
 		if n.Declared != nil || !r.wasManager(n.ID) {
 			swarm.Nodes = append(swarm.Nodes, forecast.Node{
 				SwarmNode:        n.SwarmNode,
@@ -120,15 +120,15 @@ func (p *Planner) swarmAfterRecovery(r Restore) *forecast.World {
 				HasUnknownLabels: !n.LabelsKnown,
 			})
 		} else {
-			swarm.Formers = append(swarm.Formers, state.BackupNode{NodeID: n.ID, Hostname: n.Hostname})
+			swarm.FormerNodes = append(swarm.FormerNodes, state.BackupNode{NodeID: n.ID, Hostname: n.Hostname})
 		}
 	}
-	return forecast.Recovered(p.Cluster, swarm)
+	return forecast.NewRecoveredWorld(p.Cluster, swarm)
 }
 
 // wasManager reports whether the Raft log of the manager that creates the new cluster lists the node as a manager.
 func (r Restore) wasManager(nodeID string) bool {
-	log := r.Through.Host.SwarmDir.Raft
+	log := r.Manager.Host.SwarmDir.Raft
 	return log != nil && slices.Contains(log.ManagerNodes, nodeID)
 }
 
@@ -142,10 +142,10 @@ func constraintsAfterForcedCluster(r Restore, results []forecast.Result) (list [
 		isParted := o.Outcome == document.WithoutData && o.Service.Mode == state.ModeReplicated && !o.Service.NoPlacement
 		switch {
 		case !isParted || o.IsRestored() || slices.Contains(r.stoppedServices(), o.Name):
-		case o.Keeper != nil:
-			list = append(list, document.Tie{Service: o.Name, Home: o.Keeper.Home()})
-		case len(o.Homes) == 1 && !o.IsGivenUp():
-			list = append(list, document.Tie{Service: o.Name, Home: o.Homes[0].Home()})
+		case o.NodeWithAllData != nil:
+			list = append(list, document.Tie{Service: o.Name, Home: o.NodeWithAllData.Home()})
+		case len(o.HomeNodes) == 1 && !o.IsDataUnrecoverable():
+			list = append(list, document.Tie{Service: o.Name, Home: o.HomeNodes[0].Home()})
 		}
 	}
 	return list
@@ -153,14 +153,14 @@ func constraintsAfterForcedCluster(r Restore, results []forecast.Result) (list [
 
 // lostManagerRemedy returns the remedy that gives a service the data of a lost manager back, or "" if there is none.
 func lostManagerRemedy(world *forecast.World, r forecast.Result) string {
-	switch home := r.Homes[0]; {
+	switch home := r.HomeNodes[0]; {
 	case world.Successor(home) == nil && home.Declared != nil:
 		return state.LostHostAdvice(home.Declared.Declared.Name)
 	case world.Successor(home) == nil:
 		return fmt.Sprintf("If %s is gone for good, "+
 			"add replaces = [%[1]q] to the block of its replacement, and then: requeen apply", home.Name)
 	case r.Backup != "":
-		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s", r.Backup, selection.Flags("only", r.Copies))
+		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s", r.Backup, selection.FormatListFlag("only", r.SourceIDsInBackup))
 	}
 	return ""
 }
@@ -169,7 +169,7 @@ func lostManagerRemedy(world *forecast.World, r forecast.Result) string {
 // service's image comes from.
 func (p *Planner) serviceForecast(r Restore, a *state.Application, result forecast.Result) document.ServiceForecast {
 	f := document.ServiceForecast{Name: a.Name, Ran: r.wasRunningAtBackup(a), Finished: a.StaysFinished()}
-	takers := lists.Filter(r.To.Takers(a), func(n TargetNode) bool {
+	takers := lists.Filter(r.Target.EligibleNodes(a), func(n TargetNode) bool {
 		return result.Service == nil || n.Declared == nil || slices.Contains(result.After, n.Declared.Declared.Name)
 	})
 	for _, n := range takers {
@@ -177,21 +177,21 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 			f.Nodes = append(f.Nodes, n.Declared.Declared.Name)
 		}
 	}
-	for _, d := range r.List {
-		isFed := d.IsDump() && d.Place.Dump.Service == a.Name
-		isNodeUnknown := len(a.Tasks) == 0 || d.Held.NodeID == ""
-		if isFed || WorkedWith(a, &d.Place, d.Held) || Uses(a, &d.Place) && isNodeUnknown {
-			f.Data = append(f.Data, d.Held.ID())
+	for _, d := range r.Sources {
+		isFed := d.IsDump() && d.Destination.Dump.Service == a.Name
+		isNodeUnknown := len(a.Tasks) == 0 || d.Source.NodeID == ""
+		if isFed || UsedCopyAtBackup(a, &d.Destination, d.Source) || ServiceMounts(a, &d.Destination) && isNodeUnknown {
+			f.Data = append(f.Data, d.Source.ID())
 		}
 	}
 	if result.Outcome.IsTrouble() {
 		f.Problems = append(f.Problems, "it "+words.Clause(result.Text))
 	}
 	for _, m := range a.Mounts {
-		isRestored := slices.ContainsFunc(r.List, func(d Restored) bool {
-			return d.Place.Path != "" && state.Within(m.Source, d.Place.Path)
+		isRestored := slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
+			return d.Destination.Path != "" && state.IsPathWithin(m.Source, d.Destination.Path)
 		})
-		isNeeded := m.Type == state.MountBind && m.ReadOnly && applications.IsData(m.Source, "")
+		isNeeded := m.Type == state.MountBind && m.ReadOnly && applications.IsDataPath(m.Source, "")
 		if isNeeded && areAllFreshHosts(takers) && !isRestored && !p.mountNeedsNoRestore(r, m) {
 			f.Problems = append(f.Problems, m.Source+" is not restored, and must exist on the service's host")
 		}
@@ -208,8 +208,8 @@ func (p *Planner) serviceForecast(r Restore, a *state.Application, result foreca
 // mountNeedsNoRestore reports whether mount m needs no restore: a new host already has its source, the recovery
 // recreates it empty, or it was deliberately left out of the backup.
 func (p *Planner) mountNeedsNoRestore(r Restore, m state.DataMount) bool {
-	isRestored := slices.ContainsFunc(r.List, func(d Restored) bool {
-		return Uses(&state.Application{Mounts: []state.DataMount{m}}, &d.Place)
+	isRestored := slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
+		return ServiceMounts(&state.Application{Mounts: []state.DataMount{m}}, &d.Destination)
 	})
 	if r.From == nil || isRestored {
 		return false
@@ -250,7 +250,7 @@ func areAllFreshHosts(nodes []TargetNode) bool {
 func (p *Planner) wasVolumeExcluded(b *state.Backup, volume string) bool {
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found }) &&
 		!slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
-			return state.SourceMatches(volume, state.SourceSubject(d.Name))
+			return state.MountSourceMatches(volume, state.SourceVolumeOrPath(d.Name))
 		})
 }
 
@@ -262,7 +262,7 @@ func hasMountSource(storage *state.Storage, m state.DataMount) bool {
 	}
 	if m.Type == state.MountVolume {
 		return slices.ContainsFunc(storage.Volumes, func(v state.LocalVolume) bool {
-			return state.SourceMatches(m.Source, v.Name)
+			return state.MountSourceMatches(m.Source, v.Name)
 		})
 	}
 	at := storage.Path(m.Source)
@@ -273,16 +273,16 @@ func hasMountSource(storage *state.Storage, m state.DataMount) bool {
 // unavailable.
 func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Application, r Restore, takers []TargetNode) {
 	isItsImage := func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == a.Image }
-	if at := slices.IndexFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Held) }); at >= 0 {
+	if at := slices.IndexFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Source) }); at >= 0 {
 		f.Image = document.ImageFromBackup
 		fits := func(n TargetNode) bool {
 			return n.Declared == nil ||
 				slices.ContainsFunc(r.Images, func(l ImageLoad) bool {
-					return isItsImage(l.Held) && matchesNodePlatform(l.Held.Image, n.Declared)
+					return isItsImage(l.Source) && matchesNodePlatform(l.Source.Image, n.Declared)
 				})
 		}
 		if len(takers) > 0 && !slices.ContainsFunc(takers, fits) {
-			f.Problems = append(f.Problems, "its image is built for "+r.Images[at].Held.Image.Platform)
+			f.Problems = append(f.Problems, "its image is built for "+r.Images[at].Source.Image.Platform)
 		}
 		return
 	}

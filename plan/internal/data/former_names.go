@@ -11,18 +11,18 @@ import (
 
 // formerNodes returns the nodes that existed at the time of backup b, and the earlier node IDs and hostnames that a
 // placement constraint still uses. A hostname that two hosts have had is cleared in the result.
-func (p *Places) formerNodes(b *state.Backup) []cluster.Former {
+func (p *Places) formerNodes(b *state.Backup) []cluster.FormerNode {
 	list, earlier := p.Cluster.Membership.FormerNodes(b, b.Opening.Content()), p.Cluster.Membership.FormerNames()
 	all := slices.Concat(list, earlier)
 	for _, f := range earlier {
-		isListed := slices.ContainsFunc(list, func(o cluster.Former) bool {
+		isListed := slices.ContainsFunc(list, func(o cluster.FormerNode) bool {
 			return o.NodeID == f.NodeID && o.Hostname == f.Hostname
 		})
 		if !isListed && p.isNamedInConstraints(f) {
 			list = append(list, f)
 		}
 	}
-	return lists.Map(list, func(f cluster.Former) cluster.Former {
+	return lists.Map(list, func(f cluster.FormerNode) cluster.FormerNode {
 		if p.Cluster.Membership.IsHostnameAmbiguous(f, all) {
 			f.Hostname = ""
 		}
@@ -31,10 +31,10 @@ func (p *Places) formerNodes(b *state.Backup) []cluster.Former {
 }
 
 // isNamedInConstraints reports whether any service's placement constraints refer to the former node ID or hostname f.
-func (p *Places) isNamedInConstraints(f cluster.Former) bool {
+func (p *Places) isNamedInConstraints(f cluster.FormerNode) bool {
 	renamed := []state.Succession{{
 		FormerID:       f.NodeID,
-		ID:             NewID(f.Successor),
+		ID:             PlaceholderNodeID(f.Successor),
 		FormerHostname: f.Hostname,
 		Hostname:       f.Successor.Host.Hostname,
 	}}

@@ -30,10 +30,10 @@ func DatabaseNames(list []state.Database) string {
 func (p *Planner) warnOfDatabaseOmissions(r Restore, held state.BackupData) {
 	store := p.storeWithRebuiltStandbys(r, held)
 	fillsStandbys := len(store) > 0 && !slices.ContainsFunc(store, func(member *state.BackupData) bool {
-		return !slices.ContainsFunc(r.List, func(d Restored) bool { return d.Held.ID() == member.ID() })
+		return !slices.ContainsFunc(r.Sources, func(d RestoredSource) bool { return d.Source.ID() == member.ID() })
 	})
 	for _, db := range held.Databases {
-		if db.Lacks == database.Slots && fillsStandbys {
+		if db.Lacks == database.ReplicationSlotsPhrase && fillsStandbys {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code:   diag.DatabaseLacks,
 				Remedy: "If other consumers had slots, create those slots again.",
@@ -58,9 +58,9 @@ var omissionRemedies = map[string]string{
 // because a manifest stores nothing else about them.
 func omissionRemedy(db state.Database) string {
 	var remedies []string
-	for _, o := range database.Named(db.Kind).Omissions {
-		if strings.Contains(db.Lacks, o.Words) {
-			remedies = append(remedies, omissionRemedies[o.Word])
+	for _, o := range database.KindByName(db.Kind).Omissions {
+		if strings.Contains(db.Lacks, o.Description) {
+			remedies = append(remedies, omissionRemedies[o.SurveyKeyword])
 		}
 	}
 	return cmp.Or(strings.Join(remedies, " "), diag.Remedy(diag.DatabaseLacks))
@@ -69,17 +69,17 @@ func omissionRemedy(db state.Database) string {
 // storeWithRebuiltStandbys returns the replicated database to which held belongs, if a restore rebuilds that database's
 // standbys from their primary. Otherwise it returns nil.
 func (p *Planner) storeWithRebuiltStandbys(r Restore, held state.BackupData) state.ReplicatedStore {
-	if !slices.ContainsFunc(held.Databases, func(db state.Database) bool { return database.IsRefilled(db.Kind) }) {
+	if !slices.ContainsFunc(held.Databases, func(db state.Database) bool { return database.RestoreRebuildsSecondaries(db.Kind) }) {
 		return nil
 	}
-	stores := p.Places.Holder(r.From, held.Earlier).Backup.ReplicatedStoresOf(held.ID())
-	return lists.Find(stores, func(s state.ReplicatedStore) bool { return database.IsRefilled(s.Kind()) })
+	stores := p.Places.BackupHoldingPart(r.From, held.Earlier).Backup.ReplicatedStoresOf(held.ID())
+	return lists.Find(stores, func(s state.ReplicatedStore) bool { return database.RestoreRebuildsSecondaries(s.Kind()) })
 }
 
 // describeStandbyRebuild returns the sentence that the wait step adds about rebuilding PostgreSQL standbys, or "" if no
 // restored server has a standby.
 func (p *Planner) describeStandbyRebuild(r Restore) string {
-	if !slices.ContainsFunc(r.List, func(d Restored) bool { return p.storeWithRebuiltStandbys(r, d.Held) != nil }) {
+	if !slices.ContainsFunc(r.Sources, func(d RestoredSource) bool { return p.storeWithRebuiltStandbys(r, d.Source) != nil }) {
 		return ""
 	}
 	return " Then rebuilds each restored PostgreSQL standby from its primary, creates its slot, " +
@@ -93,8 +93,8 @@ func (p *Planner) warnOfChangedDatabaseImage(r Restore, holder *state.Backup, he
 		return
 	}
 	was, now := holder.ImageChange(held, func(name string) string {
-		if r.To != nil && state.FindApplication(r.To.Services, name) != nil {
-			return state.FindApplication(r.To.Services, name).Image
+		if r.Target != nil && state.FindApplication(r.Target.Services, name) != nil {
+			return state.FindApplication(r.Target.Services, name).Image
 		}
 		if a := p.Cluster.Workloads.Application(name); a != nil {
 			return a.Image
@@ -111,15 +111,15 @@ func (p *Planner) warnOfChangedDatabaseImage(r Restore, holder *state.Backup, he
 	}
 }
 
-// LostDatabasesHazard adds a hazard for the databases that backup b can't restore because their files were in no volume
+// WarnOfDatabasesNotInBackup adds a hazard for the databases that backup b can't restore because their files were in no volume
 // or bind mount. isRestored selects the services and containers to consider.
-func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name string) bool) {
+func (p *Planner) WarnOfDatabasesNotInBackup(b *state.Backup, isRestored func(name string) bool) {
 	lost := slices.DeleteFunc(slices.Clone(b.Homeless), func(db state.Database) bool {
 		if !isRestored(db.Name) {
 			return true
 		}
-		return state.NamedBy(p.In.Exclude, "service."+db.Name) ||
-			state.NamedBy(p.In.Exclude, state.ContainerPart+"."+db.Name)
+		return state.AnyPatternMatches(p.In.Exclude, "service."+db.Name) ||
+			state.AnyPatternMatches(p.In.Exclude, state.ContainerIDKind+"."+db.Name)
 	})
 	if len(lost) > 0 {
 		kind := document.TaskMissing
@@ -144,7 +144,7 @@ func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name stri
 // warnOfFlawedCopy adds hazards to a step if the restored copy held is damaged, inconsistent or suspect. They name a
 // backup with a better copy, if there is one.
 func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
-	holder := p.Places.Holder(r.From, held.Earlier)
+	holder := p.Places.BackupHoldingPart(r.From, held.Earlier)
 	p.warnOfChangedDatabaseImage(r, holder.Backup, held)
 	id := manifestSourceID(held)
 	grade := held.Grade()
@@ -170,12 +170,12 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 			better.Backup.ID, words.Span(p.In.Now.Sub(better.Backup.TakenAt)), held.ID())
 	}
 	if isDamaged {
-		p.Hazard(diag.SourcesDamaged, step, "",
+		p.AddHazard(diag.SourcesDamaged, step, "",
 			"%s is damaged in repository %q. Files that no other repository has will be missing%s", subject,
 			holder.Repository, offer)
 	}
-	if grade == state.GradeBusy {
-		p.Hazard(diag.DataWhileWritten, step, "", "%s may be damaged: %s%s", subject, held.Doubt(), offer)
+	if grade == state.GradeChangedWhileRead {
+		p.AddHazard(diag.DataWhileWritten, step, "", "%s may be damaged: %s%s", subject, held.Doubt(), offer)
 	}
 	if grade.IsGood() {
 		return
@@ -203,7 +203,7 @@ func (p *Planner) warnOfFlawedCopy(step int, r Restore, held state.BackupData) {
 		h.Text += " Several applications share this directory. " +
 			"To restore the files of only one, add its folder to the path in the command."
 		// The copy was chosen for the sake of the other applications.
-		if r.Purpose == Recovery && grade == state.GradeTorn {
+		if r.Purpose == Recovery && grade == state.GradeInconsistent {
 			kind = document.TaskMissing
 		}
 	}
@@ -216,7 +216,7 @@ func manifestSourceID(held state.BackupData) string {
 	if held.Inside != nil {
 		return held.Inside.OuterID()
 	}
-	id, _ := state.SplitRenamed(held.ID())
+	id, _ := state.SplitRenamedSource(held.ID())
 	return id
 }
 
@@ -231,7 +231,7 @@ func (p *Planner) describeLostTables(c *lineage.Candidate, source string) string
 	if held == nil || !held.HasLostRows() {
 		return ""
 	}
-	names := verdict.LostTableNames(held, p.Places.Holder(c, held.LostSince).Backup.Source(source))
+	names := verdict.LostTableNames(held, p.Places.BackupHoldingPart(c, held.LostSince).Backup.Source(source))
 	if len(names) == 0 {
 		return ""
 	}

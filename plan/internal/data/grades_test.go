@@ -8,9 +8,9 @@ import (
 )
 
 func TestEachOmissionGetsOnlyItsOwnAdvice(t *testing.T) {
-	for _, o := range database.Named(state.PostgreSQL).Omissions {
-		if got := omissionRemedy(state.Database{Kind: state.PostgreSQL, Lacks: o.Words}); got != omissionRemedies[o.Word] {
-			t.Errorf("without %s: %s", o.Words, got)
+	for _, o := range database.KindByName(state.PostgreSQL).Omissions {
+		if got := omissionRemedy(state.Database{Kind: state.PostgreSQL, Lacks: o.Description}); got != omissionRemedies[o.SurveyKeyword] {
+			t.Errorf("without %s: %s", o.Description, got)
 		}
 	}
 }

@@ -10,18 +10,18 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// Restores reports whether the volume or directory held is restored by r, or by a step that the plan already has.
-func (p *Planner) Restores(r Restore, held state.BackupData) bool {
-	isListed := slices.ContainsFunc(r.List, func(o Restored) bool { return o.Held.ID() == held.ID() })
+// PlanRestoresSource reports whether the volume or directory held is restored by r, or by a step that the plan already has.
+func (p *Planner) PlanRestoresSource(r Restore, held state.BackupData) bool {
+	isListed := slices.ContainsFunc(r.Sources, func(o RestoredSource) bool { return o.Source.ID() == held.ID() })
 	return isListed || slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 		return s.Kind == document.RestoreVolume && s.DataRestore.Kind == held.Kind && s.DataRestore.Name == held.Name
 	})
 }
 
-// HomeVolumes returns the volume held once for each node that holds its current data after the plan has run.
-func (p *Planner) HomeVolumes(r Restore, held state.BackupData, place *cluster.Source) []document.VolumeAt {
+// VolumesOnHomeNodes returns the volume held once for each node that holds its current data after the plan has run.
+func (p *Planner) VolumesOnHomeNodes(r Restore, held state.BackupData, place *cluster.Source) []document.VolumeAt {
 	nodes := []string{place.Node}
-	if !p.Restores(r, held) && p.Plan.Move == nil {
+	if !p.PlanRestoresSource(r, held) && p.Plan.Move == nil {
 		nodes = p.Cluster.Homes.LiveNodeNames(r.From.Backup, held, place)
 	}
 	return lists.Map(nodes, func(node string) document.VolumeAt {
@@ -35,7 +35,7 @@ func (p *Planner) HomeVolumes(r Restore, held state.BackupData, place *cluster.S
 func (p *Planner) constraintsForSurvivingData(r Restore, results []forecast.Result) (list []document.Tie) {
 	for _, result := range results {
 		a := result.Service
-		waitsForImage := p.Plan.ImageOf(a.Name).Pin != "" && r.Brings()
+		waitsForImage := p.Plan.ImageOf(a.Name).Pin != "" && r.HasAnythingToRestore()
 		waitsForRestore := result.IsRestored() || waitsForImage || slices.Contains(r.stoppedServices(), a.Name)
 		canBeTied := a.Mode == state.ModeReplicated && a.Replicas == 1 && !a.NoPlacement && r.wasRunningAtBackup(a)
 		if waitsForRestore || !canBeTied {
@@ -43,14 +43,14 @@ func (p *Planner) constraintsForSurvivingData(r Restore, results []forecast.Resu
 		}
 		homes := p.nodesWithServiceData(r.From.Backup, a)
 		// The backup has none of the service's data.
-		if len(homes) == 0 && result.Keeper != nil && result.Keeper.Declared != nil {
-			homes = []string{result.Keeper.Declared.Declared.Name}
+		if len(homes) == 0 && result.NodeWithAllData != nil && result.NodeWithAllData.Declared != nil {
+			homes = []string{result.NodeWithAllData.Declared.Declared.Name}
 		}
 		if len(homes) != 1 || slices.Equal(result.After, homes) {
 			continue
 		}
 		isHome := func(n TargetNode) bool { return n.Declared != nil && n.Declared.Declared.Name == homes[0] }
-		switch n := lists.Find(r.To.Takers(a), isHome); {
+		switch n := lists.Find(r.Target.EligibleNodes(a), isHome); {
 		case n.Declared == nil: // The service's own constraints exclude the node. The wait step reports that.
 		case n.Declared.Host.IsNode(n.ID):
 			list = append(list, document.Tie{Service: a.Name, Home: state.Home(n.ID)})
@@ -68,7 +68,7 @@ func (p *Planner) nodesWithServiceData(b *state.Backup, a *state.Application) (h
 		place, isPlaced := p.Cluster.Locator.PlaceOf(b, held)
 		// The tasks that b lists say nothing about a copy that comes from another backup.
 		isOnlyCopyOfOtherBackup := held.Earlier != "" && !held.IsLeftBehind && !b.HoldsPerNode(held)
-		isOwn := WorkedWith(a, place, held) || isOnlyCopyOfOtherBackup && Uses(a, place)
+		isOwn := UsedCopyAtBackup(a, place, held) || isOnlyCopyOfOtherBackup && ServiceMounts(a, place)
 		if !isPlaced || held.Shared {
 			continue
 		}

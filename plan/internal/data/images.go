@@ -22,11 +22,11 @@ const imageLoadTimeout = time.Hour
 
 // ImageLoad is an image from a backup, together with the nodes that load it.
 type ImageLoad struct {
-	Held  state.BackupData
-	Nodes []*cluster.Node
-	// Waiting lists the services that can't start until the image is loaded.
-	Waiting []string
-	Fills   bool // Fills is set if the image was not requested, and is only loaded where it is missing.
+	Source state.BackupData
+	Nodes  []*cluster.Node
+	// WaitingServices lists the services that can't start until the image is loaded.
+	WaitingServices []string
+	OnlyIfMissing   bool // Fills is set if the image was not requested, and is only loaded where it is missing.
 	// Tag, if set, is the local tag that the image gets instead of its own. The waiting services are pinned to it.
 	Tag string
 }
@@ -37,7 +37,7 @@ func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) 
 	held := p.storedImages(b, wanted)
 	list = p.loadsForPinnedServices(to, held)
 	for _, d := range held {
-		load := ImageLoad{Held: d}
+		load := ImageLoad{Source: d}
 		reference := d.Image.Reference
 		all := UsersOfImage(to, reference)
 		users := lists.Filter(all, func(a *state.Application) bool { return p.Plan.ImageOf(a.Name).Pin == "" })
@@ -66,13 +66,13 @@ func (p *Images) ImageLoads(b *state.Backup, to *Target, wanted func(id string) 
 		}
 		for _, a := range users {
 			if !p.allTasksRunOn(a, func(n *cluster.Node) bool { return !lacks(n) }) && !a.IsJob() {
-				load.Waiting = append(load.Waiting, a.Name)
+				load.WaitingServices = append(load.WaitingServices, a.Name)
 			}
 		}
 		// A service that names its image by digest is switched to a local tag, which every node then needs. A service
 		// that is running is left unchanged.
-		isPinned := state.IsPinned(reference)
-		nothingWaits := len(users) > 0 && len(load.Waiting)+len(forContainers) == 0
+		isPinned := state.IsPinnedImage(reference)
+		nothingWaits := len(users) > 0 && len(load.WaitingServices)+len(forContainers) == 0
 		if isPinned && nothingWaits && !slices.ContainsFunc(users, (*state.Application).IsJob) {
 			continue
 		}
@@ -100,7 +100,7 @@ func (p *Images) storedImages(b *state.Backup, wanted func(id string) bool) []st
 // gave them in its place.
 func UsersOfImage(to *Target, reference string) (list []*state.Application) {
 	for i := range to.Services {
-		if a := &to.Services[i]; a.Image == reference || state.IsPinned(reference) && a.Image == state.LocalTag(reference) {
+		if a := &to.Services[i]; a.Image == reference || state.IsPinnedImage(reference) && a.Image == state.LoadedImageTag(reference) {
 			list = append(list, a)
 		}
 	}
@@ -136,7 +136,7 @@ func hasImage(n *cluster.Node, image *state.BackupImage, users []*state.Applicat
 		if has == nil {
 			return false
 		}
-		return !exactly || state.IsPinned(image.Reference) || has.ID == image.ID
+		return !exactly || state.IsPinnedImage(image.Reference) || has.ID == image.ID
 	}
 	if len(users) == 0 {
 		return finds(image.Reference)
@@ -179,18 +179,18 @@ func matchesNodePlatform(image *state.BackupImage, n *cluster.Node) bool {
 	return image.Platform == "" || n.Host.System == "" || strings.HasPrefix(image.Platform+"/", n.Host.System+"/")
 }
 
-// LoadImageStep adds the step that loads an image from the backup on the nodes of load.
-func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
-	b, image := r.From.Backup, load.Held.Image
-	r.Replace = r.Replace && !load.Fills
-	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == load.Held.Object })
+// AddLoadImageStep adds the step that loads an image from the backup on the nodes of load.
+func (p *Planner) AddLoadImageStep(r Restore, load ImageLoad) {
+	b, image := r.From.Backup, load.Source.Image
+	r.ReplacesExistingData = r.ReplacesExistingData && !load.OnlyIfMissing
+	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == load.Source.Object })
 	work := document.DataRestore{
 		ID:      r.ID,
-		Backup:  backupStoring(b, load.Held).ID,
+		Backup:  backupStoring(b, load.Source).ID,
 		Kind:    state.DataImage,
-		Name:    load.Held.Name,
-		Bytes:   load.Held.Bytes,
-		Replace: r.Replace,
+		Name:    load.Source.Name,
+		Bytes:   load.Source.Bytes,
+		Replace: r.ReplacesExistingData,
 		Gone:    true,
 		Tag:     load.Tag,
 	}
@@ -198,13 +198,13 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 		work.ObjectSHA256 = b.Stored[at].SHA256
 	}
 	if r.Purpose == Recovery {
-		work.Services = load.Waiting
+		work.Services = load.WaitingServices
 	}
 	moved := ""
 	if load.Tag != "" {
 		moved = ", as " + load.Tag
 	}
-	if r.Replace && slices.ContainsFunc(load.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) }) {
+	if r.ReplacesExistingData && slices.ContainsFunc(load.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) }) {
 		moved = ". The image that has this tag now is kept under a new tag"
 		if r.Purpose != Rollback {
 			moved += ". Tasks that run on it are not restarted"
@@ -216,22 +216,22 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 			foreign = append(foreign, fmt.Sprintf("%s is %s", n.Declared.Name, n.Host.System))
 		}
 	}
-	id := p.Step(load.Nodes[0], document.LoadImage, document.Safe, imageLoadTimeout, work,
+	id := p.AddRestoreStep(load.Nodes[0], document.LoadImage, document.Safe, imageLoadTimeout, work,
 		"Loads the image %s (%s) from backup %s on %s%s",
-		state.SourceSubject(load.Held.Name), words.DecimalSize(load.Held.Bytes), work.Backup, words.Some(names), moved)
-	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].With = p.Places.Holder(r.From, load.Held.Earlier).Repository,
+		state.SourceVolumeOrPath(load.Source.Name), words.DecimalSize(load.Source.Bytes), work.Backup, words.Some(names), moved)
+	p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].With = p.Places.BackupHoldingPart(r.From, load.Source.Earlier).Repository,
 		slices.Clip(names[1:])
 	p.Plan.Steps[id-1].Origin = &document.Origin{
-		Application: load.Held.Application,
-		TakenAt:     backupStoring(b, load.Held).FirstRead(),
+		Application: load.Source.Application,
+		TakenAt:     backupStoring(b, load.Source).FirstRead(),
 	}
-	if r.Purpose == Rollback && load.MovesTag() {
+	if r.Purpose == Rollback && load.ReplacesTaggedImage() {
 		p.Plan.Steps[id-1].Risk = document.Destructive
-		p.Hazard(diag.ImageReplaced, id, "", "The tag %s is moved back to the image from %s ago", image.Reference,
+		p.AddHazard(diag.ImageReplaced, id, "", "The tag %s is moved back to the image from %s ago", image.Reference,
 			words.Span(p.In.Now.Sub(b.FirstRead())))
 	}
 	if len(foreign) > 0 {
-		p.Hazard(diag.OtherArchitecture, 0, "", "The image %s is built for %s, but %s", state.SourceSubject(load.Held.Name),
+		p.AddHazard(diag.OtherArchitecture, 0, "", "The image %s is built for %s, but %s", state.SourceVolumeOrPath(load.Source.Name),
 			image.Platform, words.Some(foreign))
 	}
 }
@@ -239,8 +239,8 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 // Every new task pulls its tag again, so a registry's tag wins over any image on the node. A service keeps its tag if
 // that tag still refers to the image that ran, or if no registry has it. Otherwise the service is pinned to the image.
 
-// ImagePart returns the name by which -only and -exclude select the image with the given reference.
-func ImagePart(reference string) string {
+// ImageSelector returns the name by which -only and -exclude select the image with the given reference.
+func ImageSelector(reference string) string {
 	return state.DataImage + "." + state.SourceName(reference, "")
 }
 
@@ -257,7 +257,7 @@ type imageChoice struct {
 }
 
 // ChooseImages decides how the named services get the images that they ran, and records that in the plan. It must be
-// called before ImageLoads and AdaptStep. The services in required are working now, and must not be stopped if their
+// called before ImageLoads and AddAdaptServicesStep. The services in required are working now, and must not be stopped if their
 // image is unavailable.
 func (p *Images) ChooseImages(from *lineage.Candidate, to *Target, services, required []string) {
 	for i := range to.Services {
@@ -279,7 +279,7 @@ func (p *Images) ChooseImages(from *lineage.Candidate, to *Target, services, req
 			continue
 		}
 		c.Nodes = lists.Map(c.nodes, func(n *cluster.Node) string { return n.Declared.Name })
-		if !state.NamedBy(p.In.Exclude, ImagePart(a.Image)) {
+		if !state.AnyPatternMatches(p.In.Exclude, ImageSelector(a.Image)) {
 			c.readFromBackup(from.Backup)
 		}
 		if len(c.storedInBackup) > 0 {
@@ -297,7 +297,7 @@ func (p *Images) ChooseImages(from *lineage.Candidate, to *Target, services, req
 // expectedNodes returns the reachable nodes that may run service a. If the service is running on some of them, it
 // returns only those.
 func (p *Images) expectedNodes(a *state.Application, to *Target) []*cluster.Node {
-	takers := reachableNodes(to.Takers(a))
+	takers := reachableNodes(to.EligibleNodes(a))
 	if len(takers) == 0 {
 		takers = reachableNodes(to.eligibleInactiveNodes(a))
 	}
@@ -321,7 +321,7 @@ func (c *imageChoice) readFromBackup(b *state.Backup) {
 	c.taskImages = lists.Filter(b.TaskImages, func(t state.TaskImage) bool {
 		return t.Service == c.Service && t.Reference == c.Reference
 	})
-	all := c.storedImages(b, func(id string) bool { return !state.NamedBy(c.In.Exclude, id) })
+	all := c.storedImages(b, func(id string) bool { return !state.AnyPatternMatches(c.In.Exclude, id) })
 	for _, d := range all {
 		didRun := len(c.taskImages) == 0 ||
 			slices.ContainsFunc(c.taskImages, func(t state.TaskImage) bool { return t.ID == d.Image.ID })
@@ -353,7 +353,7 @@ func (c *imageChoice) isDifferentImage(id string) bool { return !slices.Contains
 // planImageFromBackup handles a service whose image is stored in the backup. It pins the service to a local tag if the
 // original tag could resolve to a different image.
 func (c *imageChoice) planImageFromBackup() {
-	if state.IsPinned(c.Reference) {
+	if state.IsPinnedImage(c.Reference) {
 		c.IDs = nil
 		return
 	}
@@ -362,7 +362,7 @@ func (c *imageChoice) planImageFromBackup() {
 	c.Store = image.Store
 	// A running service may have newer registry credentials than the backup, and so resolve a tag that the plan could
 	// not.
-	mayHaveMoved := tag.Has == state.Unknown && c.RollsBack() && len(c.taskImages) > 0
+	mayHaveMoved := tag.Has == state.Unknown && c.IsRollback() && len(c.taskImages) > 0
 	isTagTaken := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool {
 		return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true)
 	})
@@ -370,8 +370,8 @@ func (c *imageChoice) planImageFromBackup() {
 	switch {
 	case tag.Has == state.Present && c.isDifferentImage(tag.Digest),
 		tag.Has != state.Present && c.backupHasOtherImageWithTag,
-		mayHaveMoved && state.NamesRegistry(c.Reference):
-		c.Pin = state.LocalTag(c.Reference + "@" + image.ID)
+		mayHaveMoved && state.HasRegistryHost(c.Reference):
+		c.Pin = state.LoadedImageTag(c.Reference + "@" + image.ID)
 	case tag.Has != state.Present && isTagTaken && !movesTag:
 		c.IDs = nil
 	}
@@ -391,7 +391,7 @@ func (c *imageChoice) planImageFromRegistry() {
 		// containerd's image store has a digest for every image, even a locally built one.
 		mayBeBuilt := ran.Digest == ran.ID
 		isOnNodes := c.countNodesWithImage(c.Reference, ran.ID) == len(c.nodes)
-		acceptsTag := isOnNodes || !c.RollsBack() // In a rollback, a different image under the tag is the bad release.
+		acceptsTag := isOnNodes || !c.IsRollback() // In a rollback, a different image under the tag is the bad release.
 		switch digest := c.Reference + "@" + ran.Digest; {
 		case isConfirmed && !runsOther:
 			wanted = digest
@@ -406,7 +406,7 @@ func (c *imageChoice) planImageFromRegistry() {
 	if holders := c.countNodesWithImage(wanted, ""); isObserved && holders < len(c.nodes) {
 		c.Pull = wanted
 		c.Gone = holders == 0 && !isConfirmed && c.lookUpInRegistry(wanted).Has == state.Absent
-	} else if holders == 0 && !isConfirmed && state.IsPinned(wanted) {
+	} else if holders == 0 && !isConfirmed && state.IsPinnedImage(wanted) {
 		c.lookUpInRegistry(wanted) // The forecast uses the answer.
 	}
 }
@@ -425,7 +425,7 @@ func (p *Images) loadsForPinnedServices(to *Target, held []state.BackupData) (li
 	pinned := lists.Filter(p.Plan.Images, func(image document.ServiceImage) bool {
 		return state.IsLocalImage(image.Pin) && state.FindApplication(to.Services, image.Service) != nil
 	})
-	for _, group := range words.Alike(pinned, func(image document.ServiceImage) string { return image.Pin }) {
+	for _, group := range words.GroupBy(pinned, func(image document.ServiceImage) string { return image.Pin }) {
 		image, names := group[0], lists.Map(group, func(image document.ServiceImage) string { return image.Service })
 		takers := eligibleNodesForImage(to, lists.Map(names, func(name string) *state.Application {
 			return state.FindApplication(to.Services, name)
@@ -441,7 +441,7 @@ func (p *Images) loadsForPinnedServices(to *Target, held []state.BackupData) (li
 				return p.imageVariantForNode(n, variants, image.Reference).Name == d.Name
 			}
 			if nodes := lists.Filter(takers, getsVariant); len(nodes) > 0 {
-				list = append(list, ImageLoad{Held: d, Nodes: nodes, Waiting: names, Fills: true, Tag: image.Pin})
+				list = append(list, ImageLoad{Source: d, Nodes: nodes, WaitingServices: names, OnlyIfMissing: true, Tag: image.Pin})
 			}
 		}
 	}
@@ -461,19 +461,19 @@ func describeUnavailableImage(image document.ServiceImage) string {
 	return "its image " + image.Pull + " is not in the backup, on its nodes or in a registry"
 }
 
-// GoneImages returns a refusal if the plan would stop a working service whose image is available nowhere, and otherwise
+// RefuseUnavailableImages returns a refusal if the plan would stop a working service whose image is available nowhere, and otherwise
 // nil. For other services without an image, it adds a hazard.
-func (p *Images) GoneImages(goal cluster.Goal) *cluster.Unmet {
+func (p *Images) RefuseUnavailableImages(goal cluster.Goal) *cluster.Unmet {
 	var reasons, parts []string
 	for _, image := range p.Plan.Images {
 		text := "Service " + image.Service + " could not start: " + describeUnavailableImage(image) + "."
 		switch {
 		case image.Gone && image.Required && image.Pin != "":
-			reasons, parts = append(reasons, text), append(parts, ImagePart(image.Reference))
+			reasons, parts = append(reasons, text), append(parts, ImageSelector(image.Reference))
 		case image.Gone && image.Required:
 			reasons, parts = append(reasons, text), append(parts, "service."+image.Service)
 		case image.Gone:
-			p.Hazard(diag.ServiceWontRun, 0, "", "%s", text)
+			p.AddHazard(diag.ServiceWontRun, 0, "", "%s", text)
 		}
 	}
 	if len(reasons) == 0 {
@@ -482,7 +482,7 @@ func (p *Images) GoneImages(goal cluster.Goal) *cluster.Unmet {
 	remedy := diag.Remedy(diag.ImageGone)
 	if p.Plan.Move == nil {
 		remedy = "Push the image to its registry again, or name another backup. " +
-			"To run the current image with the restored data, add" + selection.Flags("exclude", parts)
+			"To run the current image with the restored data, add" + selection.FormatListFlag("exclude", parts)
 	}
 	return &cluster.Unmet{Code: diag.ImageGone, About: goal, Reason: strings.Join(reasons, " "), Remedy: remedy}
 }
@@ -490,15 +490,15 @@ func (p *Images) GoneImages(goal cluster.Goal) *cluster.Unmet {
 // warnOfUnavailableContainerImage adds a hazard if the image of container c is neither in backup b nor in a registry.
 func (p *Images) warnOfUnavailableContainerImage(b *state.Backup, c Container, work document.ContainerWork) {
 	isStored := slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
-		return d.Image != nil && !d.Missing && d.Image.Reference == c.Held.Image
+		return d.Image != nil && !d.Missing && d.Image.Reference == c.Record.Image
 	})
 	if !isStored && p.Cluster.Observed.Registries[work.ImageKey()].Has == state.Absent {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.ServiceWontRun,
 			Text: fmt.Sprintf("Container %s can't be recreated: the image that it ran (%s) is not in the backup, "+
-				"on %s or in a registry.", c.Held.Name, c.Held.Image, c.Node.Declared.Name),
+				"on %s or in a registry.", c.Record.Name, c.Record.Image, c.Node.Declared.Name),
 			Remedy: "Load that image on the node, or name another backup. To restore the rest, add" +
-				selection.Flags("exclude", []string{work.Source}),
+				selection.FormatListFlag("exclude", []string{work.Source}),
 		})
 	}
 }

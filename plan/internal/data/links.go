@@ -30,12 +30,12 @@ func MovedLinksOf(
 		if now == nil {
 			continue
 		}
-		moved := held.MovedLinks(*now, backupStoring(b, held).ID)
+		moved := held.ChangedLinks(*now, backupStoring(b, held).ID)
 		m.Links = lists.AppendNew(m.Links, moved...)
 		if len(moved) == 0 || !held.NeedsLinkApproval(*now, n.Host.MachineID, replaces) {
 			continue
 		}
-		if m.Target == nil || m.Target.IsVacant() {
+		if m.Target == nil || m.Target.IsMissingOrEmpty() {
 			m.Target = now
 		}
 	}
@@ -51,7 +51,7 @@ func pathsWrittenByRestore(held state.BackupData, place *cluster.Source, n *clus
 		path = storage.Volume(place.Volume).Device
 	}
 	now := n.Host.LinkedPath(path)
-	if now != nil && !now.IsVacant() || now == nil && n.Content(place) == cluster.ContentData {
+	if now != nil && !now.IsMissingOrEmpty() || now == nil && n.Content(place) == cluster.ContentData {
 		return []string{path}
 	}
 	paths := []string{path, held.RealPath()}
@@ -63,7 +63,7 @@ func pathsWrittenByRestore(held state.BackupData, place *cluster.Source, n *clus
 
 // DescribeChanges returns a sentence that describes how the links differ from those in the backup.
 func (m MovedLinks) DescribeChanges(held state.BackupData) string {
-	return words.Sentence(words.Capital(strings.Join(lists.Map(m.Links, held.LinkChange), "; ")))
+	return words.Sentence(words.Capital(strings.Join(lists.Map(m.Links, held.DescribeLinkChange), "; ")))
 }
 
 // allowChangedSymlinks lets the step with the given ID write through the changed symbolic links in m. If m has a
@@ -75,7 +75,7 @@ func (p *Planner) allowChangedSymlinks(step int, held state.BackupData, m MovedL
 		return
 	}
 	effect := fmt.Sprintf("overwrites %s on %s, which may hold unrelated data", m.Target.Real, s.Node)
-	if m.Target.IsVacant() {
+	if m.Target.IsMissingOrEmpty() {
 		effect = fmt.Sprintf("writes to %s on %s, which is empty or missing. Its disk may not be mounted",
 			m.Target.Real, s.Node)
 	}
@@ -85,13 +85,13 @@ func (p *Planner) allowChangedSymlinks(step int, held state.BackupData, m MovedL
 
 // describeSymlinkTarget returns a parenthesis that names the target of the symbolic links in the destination's path, or
 // "" if there are none. A restore never changes an existing link.
-func (d Restored) describeSymlinkTarget(m MovedLinks) string {
-	now := d.Node.Host.LinkedPath(d.Place.Path)
+func (d RestoredSource) describeSymlinkTarget(m MovedLinks) string {
+	now := d.Node.Host.LinkedPath(d.Destination.Path)
 	switch {
 	case now != nil && len(m.Links) > 0:
 		return " (through a link to " + now.Real + ")"
-	case len(d.Held.Links()) > 0 && d.Place.Path != "":
-		return " (through a link to " + d.Held.RealPath() + ")"
+	case len(d.Source.Links()) > 0 && d.Destination.Path != "":
+		return " (through a link to " + d.Source.RealPath() + ")"
 	}
 	return ""
 }

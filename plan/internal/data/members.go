@@ -24,9 +24,9 @@ type revertedSource struct {
 	isEmpty bool // isEmpty is set if the source is given up, so that its service starts without data.
 }
 
-// PlanMembers records in the plan which members of replicated databases start with older or no data, and adds the
+// PlanReplicatedStoreMembers records in the plan which members of replicated databases start with older or no data, and adds the
 // hazards for the members that keep running. A move carries current data, so it only gets the checks of replication.
-func (p *Planner) PlanMembers() {
+func (p *Planner) PlanReplicatedStoreMembers() {
 	if len(p.Plan.Steps) == 0 {
 		return
 	}
@@ -105,7 +105,7 @@ func (p *Planner) revertedSources() (list []revertedSource) {
 		if d.AsMember() == nil || d.Missing || d.IsLeftBehind {
 			return false
 		}
-		return state.NamedBy(given, d.ID()) && !p.memberStillHasData(&d)
+		return state.AnyPatternMatches(given, d.ID()) && !p.memberStillHasData(&d)
 	}
 	hasEmptyMember := func(b *state.Backup) bool { return slices.ContainsFunc(b.Data, staysEmpty) }
 	if b := p.Cluster.History.NewestBackup(hasEmptyMember); b != nil {
@@ -118,7 +118,7 @@ func (p *Planner) revertedSources() (list []revertedSource) {
 
 func (p *Planner) backupByID(id string) *state.Backup {
 	for _, r := range p.Cluster.Observed.Repositories {
-		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id }); b != nil {
+		if b := lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == id }); b != nil {
 			return b
 		}
 	}
@@ -175,7 +175,7 @@ func (p *Planner) memberStillHasData(d *state.BackupData) bool {
 	runs := slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool {
 		return c.Running && c.Service == d.AsMember().Service
 	})
-	return runs || n.Content(cluster.PlaceNamed(d.ID())) == cluster.ContentData
+	return runs || n.Content(cluster.SourceFromID(d.ID())) == cluster.ContentData
 }
 
 // classifyStoreMembers sorts the members of store into those that are restored or emptied (back), and those that keep
@@ -253,17 +253,17 @@ func (p *Planner) warnOfOutdatedMembers(s document.StoreReturn, back []revertedS
 	remedy := "To leave it empty instead: " + empty
 	isAskedFor := p.In.Restore != "" && p.Plan.Recovery == nil
 	switch {
-	case database.FollowsAnyPrimary(s.Kind):
+	case database.SecondariesResyncFromOlderPrimary(s.Kind):
 		remedy = "Replicas replace their keys with those of their master. " +
 			"So the run refuses to begin unless a running member is the master by then (" + diag.ReplicaErased + ")."
 	case back[0].isEmpty:
 		remedy = diag.Remedy(diag.OldMemberReturns)
-	case database.NeedsItsPrimary(s.Kind) && !arePeers:
+	case database.LacksAutomaticFailover(s.Kind) && !arePeers:
 		remedy = "Replicas can't follow an older primary, and the run fails if it can log in to them. " +
 			"To keep their newer rows, promote one of them instead."
 	case isAskedFor:
 		remedy = ""
-	case database.JoinsEmpty(s.Kind):
+	case database.ReplacementMemberStartsEmpty(s.Kind):
 		remedy = "The database's own procedure is to remove the member, and to add it again empty. To leave it empty: " + empty
 	}
 	if isAskedFor {
@@ -301,7 +301,7 @@ func (p *Planner) updateForecastOfMembers(s document.StoreReturn, from *state.Ba
 			Text:        fmt.Sprintf("keeps running, and replicates with %s, whose data is older.", who),
 		})
 	}
-	p.Plan.Applications = forecast.Sorted(p.Plan.Applications)
+	p.Plan.Applications = forecast.SortByOutcome(p.Plan.Applications)
 }
 
 // warnOfMixedPointsInTime adds hazards if the members of a replicated database are restored to different points in
@@ -318,7 +318,7 @@ func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []re
 	isOldPrimary := func(r revertedSource) bool {
 		return (r.isEmpty || r.backup.ID < newest) && membershipIn(store, r).Role != database.Secondary
 	}
-	if database.FollowsAnyPrimary(store.Kind()) && slices.ContainsFunc(back, isOldPrimary) {
+	if database.SecondariesResyncFromOlderPrimary(store.Kind()) && slices.ContainsFunc(back, isOldPrimary) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.ReplicaErased,
 			Text: fmt.Sprintf("A master of %s starts empty, or with older data than its replicas. "+
@@ -338,7 +338,7 @@ func (p *Planner) warnOfMixedPointsInTime(store state.ReplicatedStore, back []re
 				words.Argument(strings.Join(ids, ","))),
 		})
 	} else if len(restored) > 1 && store.IsApart() {
-		p.Hazard(diag.ServiceWontRun, 0, "",
+		p.AddHazard(diag.ServiceWontRun, 0, "",
 			"The members of %s were not backed up at the same moment. A member may then fail to rejoin the others",
 			store.Words())
 	}

@@ -29,7 +29,7 @@ type excludedMount struct {
 func (p *Planner) excludedMounts(r Restore) (list []excludedMount) {
 	for _, e := range r.From.Backup.Excluded {
 		n := p.Cluster.Membership.Successor(e.Node, e.NodeID)
-		if isReachable(n) && !state.NamedBy(p.In.Exclude, state.DataDirectory+"."+state.SourceName(e.Path, e.Node)) {
+		if isReachable(n) && !state.AnyPatternMatches(p.In.Exclude, state.DataDirectory+"."+state.SourceName(e.Path, e.Node)) {
 			list = append(list, excludedMount{e, n})
 		}
 	}
@@ -49,18 +49,18 @@ func (e excludedMount) mayBeMissing() bool {
 }
 
 // isInside reports whether the excluded path, or the target of its symbolic link, may be inside the restored source d.
-func (e excludedMount) isInside(d Restored) bool {
+func (e excludedMount) isInside(d RestoredSource) bool {
 	holds := func(dir string) bool {
-		return dir != "" && (state.Within(e.Path, dir) || state.Within(e.RealPath(), dir))
+		return dir != "" && (state.IsPathWithin(e.Path, dir) || state.IsPathWithin(e.RealPath(), dir))
 	}
-	return d.Node == e.node && (holds(d.Place.Path) || holds(d.Held.RealPath()))
+	return d.Node == e.node && (holds(d.Destination.Path) || holds(d.Source.RealPath()))
 }
 
 // addMissingMountSteps adds steps that create the directories and volumes which applications mount but no restored data
 // provides. It is called once with a nil after, before any source is restored, and then after each source. rest lists
 // the sources that are restored later. No directory is created inside them yet, because they would then look as if they
 // had data.
-func (p *Planner) addMissingMountSteps(r Restore, after *Restored, rest []Restored) {
+func (p *Planner) addMissingMountSteps(r Restore, after *RestoredSource, rest []RestoredSource) {
 	if after == nil {
 		p.addAllSharedVolumeSteps(r)
 	}
@@ -69,14 +69,14 @@ func (p *Planner) addMissingMountSteps(r Restore, after *Restored, rest []Restor
 		case slices.ContainsFunc(rest, e.isInside):
 			return false
 		case after != nil:
-			return e.isInside(*after) && (r.Replace || e.mayBeMissing())
+			return e.isInside(*after) && (r.ReplacesExistingData || e.mayBeMissing())
 		}
 		place := &cluster.Source{Kind: state.DataDirectory, Path: e.Path}
 		isMounted := slices.ContainsFunc(r.Containers, func(c Container) bool {
-			return c.Node == e.node && anyMountUses(c.Held.Mounts, place)
+			return c.Node == e.node && anyMountUses(c.Record.Mounts, place)
 		})
-		isMounted = isMounted || slices.ContainsFunc(r.To.Services, func(a state.Application) bool {
-			return slices.Contains(r.Wait.Services, a.Name) && UsesAsData(&a, place)
+		isMounted = isMounted || slices.ContainsFunc(r.Target.Services, func(a state.Application) bool {
+			return slices.Contains(r.ExtraWait.Services, a.Name) && ServiceMountsAsData(&a, place)
 		})
 		isWholeSwarm := r.Purpose == Recovery || r.Purpose == Continuation
 		return (isWholeSwarm || isMounted) && e.mayBeMissing()
@@ -87,7 +87,7 @@ func (p *Planner) addMissingMountSteps(r Restore, after *Restored, rest []Restor
 // a hazard, because an empty file could start its application without settings or passwords.
 func (p *Planner) addExcludedDirectorySteps(r Restore, chosen func(excludedMount) bool) {
 	list := lists.Filter(p.excludedMounts(r), chosen)
-	for _, group := range words.Alike(list, func(e excludedMount) string { return e.node.Declared.Name }) {
+	for _, group := range words.GroupBy(list, func(e excludedMount) string { return e.node.Declared.Name }) {
 		n := group[0].node
 		var directories []state.ExcludedPath
 		var paths, files []string
@@ -110,7 +110,7 @@ func (p *Planner) addExcludedDirectorySteps(r Restore, chosen func(excludedMount
 			}.AsTask(document.TaskRequired))
 		}
 		if len(directories) > 0 {
-			id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout,
+			id := p.AddRestoreStep(n, document.MakeMounts, document.Safe, makeMountsTimeout,
 				document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
 				"Creates the excluded %s %s on %s: empty, with the original owner and mode",
 				words.Plural(len(paths), "directory", "directories"), words.Few(paths, 8), n.Declared.Name)
@@ -122,36 +122,36 @@ func (p *Planner) addExcludedDirectorySteps(r Restore, chosen func(excludedMount
 // isRecreatedEmpty reports whether dir was excluded from the backup, so that a recovery recreates it empty.
 func (p *Planner) isRecreatedEmpty(r Restore, dir string) bool {
 	return slices.ContainsFunc(p.excludedMounts(r), func(e excludedMount) bool {
-		return !e.File && state.SourceMatches(dir, e.Path)
+		return !e.File && state.MountSourceMatches(dir, e.Path)
 	})
 }
 
 // isSeparateMountBelow reports whether the source inner is on another file system that is mounted below d. A restore of
 // d does not move such a mount.
-func (d Restored) isSeparateMountBelow(inner *cluster.Source) bool {
+func (d RestoredSource) isSeparateMountBelow(inner *cluster.Source) bool {
 	storage := d.Node.Host.Storage
 	if storage == nil {
 		return false
 	}
-	outer, below := storage.Path(d.Place.Path), storage.Path(inner.Path)
+	outer, below := storage.Path(d.Destination.Path), storage.Path(inner.Path)
 	if outer == nil || below == nil {
 		return false
 	}
-	return below.Mount != outer.Mount && state.Within(below.Mount, outer.Real)
+	return below.Mount != outer.Mount && state.IsPathWithin(below.Mount, outer.Real)
 }
 
 // hasDataAtSymlinkTarget reports whether there is data at the path to which the source's symbolic links pointed. A
 // restore recreates those links.
-func (d Restored) hasDataAtSymlinkTarget() bool {
-	return len(d.Held.Links()) > 0 &&
-		d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Held.RealPath()}) == cluster.ContentData
+func (d RestoredSource) hasDataAtSymlinkTarget() bool {
+	return len(d.Source.Links()) > 0 &&
+		d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Source.RealPath()}) == cluster.ContentData
 }
 
 // nodesNeedingShare returns the node that restores d, followed by the new hosts of the other nodes that used d through
 // a network share.
-func (p *Places) nodesNeedingShare(d Restored) []*cluster.Node {
+func (p *Places) nodesNeedingShare(d RestoredSource) []*cluster.Node {
 	return append([]*cluster.Node{d.Node},
-		slices.DeleteFunc(p.newHostsNeedingShare(d.Held), func(n *cluster.Node) bool { return n == d.Node })...)
+		slices.DeleteFunc(p.newHostsNeedingShare(d.Source), func(n *cluster.Node) bool { return n == d.Node })...)
 }
 
 // newHostsNeedingShare returns the reachable new hosts that replace the nodes which used held through a network share.
@@ -170,16 +170,16 @@ func (p *Places) newHostsNeedingShare(held state.BackupData) (nodes []*cluster.N
 // unmountedShareRefusals returns a refusal for each source in list whose network share is not mounted on a host that
 // needs it. The data would land on a local disk, and each node's applications would work with a separate, outdated
 // copy.
-func (p *Places) unmountedShareRefusals(list []Restored) (refusals []dataRefusal) {
+func (p *Places) unmountedShareRefusals(list []RestoredSource) (refusals []dataRefusal) {
 	for _, d := range list {
-		refusals = append(refusals, unmountedShareRefusal(d.Held, p.nodesNeedingShare(d))...)
+		refusals = append(refusals, unmountedShareRefusal(d.Source, p.nodesNeedingShare(d))...)
 	}
 	return refusals
 }
 
-// UnmountedShares returns a refusal if any of hosts has not mounted the network share of a wanted source that its
+// RefuseUnmountedShares returns a refusal if any of hosts has not mounted the network share of a wanted source that its
 // predecessor used. Otherwise it returns nil.
-func (p *Places) UnmountedShares(b *state.Backup, wanted func(id string) bool, hosts []*cluster.Node) *cluster.Unmet {
+func (p *Places) RefuseUnmountedShares(b *state.Backup, wanted func(id string) bool, hosts []*cluster.Node) *cluster.Unmet {
 	var refusals []dataRefusal
 	for _, held := range b.Data {
 		if wanted(held.ID()) {
@@ -210,7 +210,7 @@ func unmountedShareRefusal(held state.BackupData, nodes []*cluster.Node) []dataR
 	}
 	names := cluster.Names(lacking)
 	link, local := "", point
-	if !state.Within(dir, point) { // The backup records only symbolic links that root owns.
+	if !state.IsPathWithin(dir, point) { // The backup records only symbolic links that root owns.
 		link, local = ", and recreate the symbolic link through which "+dir+" pointed into the share", dir
 	}
 	return []dataRefusal{{
@@ -268,7 +268,7 @@ func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool 
 	return slices.ContainsFunc(sharedCopiesAtSamePath(b, held), func(share state.BackupData) bool {
 		wasNamedAlone := cluster.IsRestorePending(p.Cluster.Observed, held.ID()) &&
 			!cluster.IsRestorePending(p.Cluster.Observed, share.ID())
-		if wasNamedAlone || !p.IsSelectable(b, share) {
+		if wasNamedAlone || !p.IsSourceSelectable(b, share) {
 			return false
 		}
 		place, _ := p.Cluster.Locator.PlaceOf(b, held)
@@ -279,11 +279,11 @@ func (p *Places) wouldReplaceShare(b *state.Backup, held state.BackupData) bool 
 
 // bareMountPoint returns the path of d if other nodes had a network share mounted at that path, and the node of d has
 // none there now. Otherwise it returns "".
-func bareMountPoint(b *state.Backup, d Restored) string {
-	if len(sharedCopiesAtSamePath(b, d.Held)) == 0 || shareServerAt(d.Node, d.Held.RealPath()) != "" {
+func bareMountPoint(b *state.Backup, d RestoredSource) string {
+	if len(sharedCopiesAtSamePath(b, d.Source)) == 0 || shareServerAt(d.Node, d.Source.RealPath()) != "" {
 		return ""
 	}
-	return d.Held.RealPath()
+	return d.Source.RealPath()
 }
 
 // isShareUnmounted reports whether node n was observed to have no network share at dir, and no other file system
@@ -293,15 +293,15 @@ func isShareUnmounted(n *cluster.Node, dir, point string) bool {
 		return false
 	}
 	at := n.Host.Storage.Path(dir)
-	isMounted := at.Mount != "" && (state.Within(at.Mount, point) || at.Mount == at.Real)
+	isMounted := at.Mount != "" && (state.IsPathWithin(at.Mount, point) || at.Mount == at.Real)
 	return at.Server == "" && !isMounted
 }
 
 // addAllSharedVolumeSteps adds steps that create the volumes which refer to a network share on the other nodes that used
 // them. Docker would otherwise create an empty local volume of that name.
 func (p *Planner) addAllSharedVolumeSteps(r Restore) {
-	for _, d := range r.List {
-		p.addSharedVolumeSteps(r, d.Held, &d.Place, p.Places.nodesNeedingShare(d)[1:])
+	for _, d := range r.Sources {
+		p.addSharedVolumeSteps(r, d.Source, &d.Destination, p.Places.nodesNeedingShare(d)[1:])
 	}
 }
 
@@ -314,9 +314,9 @@ func (p *Planner) addSharedVolumeSteps(r Restore, held state.BackupData, place *
 			ID:     r.ID,
 			Backup: backupStoring(r.From.Backup, held).ID,
 		}
-		id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, payload,
+		id := p.AddRestoreStep(n, document.MakeMounts, document.Safe, makeMountsTimeout, payload,
 			"Creates volume %q on %s. Its data is on a network share", place.Volume, n.Declared.Name)
-		p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].SharedVolume = p.Places.Holder(r.From,
+		p.Plan.Steps[id-1].Repository, p.Plan.Steps[id-1].SharedVolume = p.Places.BackupHoldingPart(r.From,
 			held.Earlier).Repository, held.ID()
 	}
 }

@@ -51,30 +51,30 @@ func NewPlanner(d *draft.Draft, finder *latest.Finder) *Planner {
 	return &Planner{d, finder, places, images, &Containers{d, places, images}}
 }
 
-// RestoreSteps adds all steps of the restore r, phase by phase. The run stages the data before the first step.
+// AddRestoreSteps adds all steps of the restore r, phase by phase. The run stages the data before the first step.
 // Replacing a host and moving a swarm call the phases one by one instead, because their hosts join in between.
-func (p *Planner) RestoreSteps(r Restore) {
-	p.Stop(r)
-	p.Define(p.Swap(r))
-	p.Start(r)
-	p.Await(r)
+func (p *Planner) AddRestoreSteps(r Restore) {
+	p.AddStopSteps(r)
+	p.AddDumpAndDefinitionSteps(p.AddImageAndFileSteps(r))
+	p.AddStartSteps(r)
+	p.AddWaitStep(r)
 	p.addProxyMiddlewareSteps(r)
 }
 
 // needsSwarmRecord reports whether the swarm must keep a record of r, so that an interrupted run can be continued. A
 // dump needs one even if no service is stopped, because an interruption leaves it half loaded.
 func (p *Planner) needsSwarmRecord(r Restore) bool {
-	return len(r.stoppedServices())+len(r.dumpSources())+len(r.Containers)+len(r.TakesOver) > 0 || p.stopsContainers(r)
+	return len(r.stoppedServices())+len(r.dumpSources())+len(r.Containers)+len(r.PartsTakenOverByRestoreID) > 0 || p.stopsContainers(r)
 }
 
 func (p *Planner) stopsContainers(r Restore) bool {
 	return len(p.containersToStop(r)) > 0 || len(p.containersStoppedByInterruptedRun(r)) > 0
 }
 
-// Stop adds the steps that record r in the swarm, and that stop its services and containers.
-func (p *Planner) Stop(r Restore) {
-	changesService := func(d Definition) bool { return d.Changes != "" }
-	changes := r.Brings() || r.Purpose == Rollback && slices.ContainsFunc(r.Objects.Rest.Steps, changesService)
+// AddStopSteps adds the steps that record r in the swarm, and that stop its services and containers.
+func (p *Planner) AddStopSteps(r Restore) {
+	changesService := func(d Definition) bool { return d.ChangeDescription != "" }
+	changes := r.HasAnythingToRestore() || r.Purpose == Rollback && slices.ContainsFunc(r.Objects.Rest.Steps, changesService)
 	if changes && r.Purpose != Recovery && p.needsSwarmRecord(r) {
 		risk, how := document.Interrupts, "Records the restore in the swarm"
 		if services, which := r.stoppedServices(), "the services that use the data"; len(services) > 0 {
@@ -82,35 +82,35 @@ func (p *Planner) Stop(r Restore) {
 				which = "the applications' services"
 			}
 			how = "Scales " + which + " to 0 (" + words.List(services) + "). The swarm remembers their scale"
-		} else if len(r.To.Arriving) > 0 {
+		} else if len(r.Target.JoiningNodes) > 0 {
 			risk = document.Safe
 		}
-		p.Step(r.Through, document.Quiesce, risk, stopWorkloadsTimeout, r.swarmRecordPayload(),
-			"%s. %s. If this run is interrupted, the next plan continues it", r.Why, how)
+		p.AddRestoreStep(r.Manager, document.Quiesce, risk, stopWorkloadsTimeout, r.swarmRecordPayload(),
+			"%s. %s. If this run is interrupted, the next plan continues it", r.Reason, how)
 	}
 	p.addStopContainersSteps(r, p.containersToStop(r))
 }
 
-// Swap adds the steps that load the images and restore the volumes and directories. It returns r with only the dumps
+// AddImageAndFileSteps adds the steps that load the images and restore the volumes and directories. It returns r with only the dumps
 // and containers that are left for Define, because a recovery restores those of small applications here, before large
 // data.
-func (p *Planner) Swap(r Restore) Restore {
+func (p *Planner) AddImageAndFileSteps(r Restore) Restore {
 	objects := r.RequestedObjects()
-	p.addDefinitionSteps(r, objects.First)
+	p.addDefinitionSteps(r, objects.BeforeData)
 	for _, load := range r.Images {
-		p.LoadImageStep(r, load)
+		p.AddLoadImageStep(r, load)
 	}
-	if len(r.To.Arriving) > 0 {
+	if len(r.Target.JoiningNodes) > 0 {
 		p.restoreOntoJoiningHosts(r)
 		return r
 	}
 	if r.Objects == nil || r.Purpose == Recovery || r.Purpose == Continuation {
-		later := slices.Concat(objects.Servers.Adapted, objects.Rest.Adapted)
-		p.AdaptStep(r.withServices(func(a state.Application) bool { return !slices.Contains(later, a.Name) }), nil)
+		later := slices.Concat(objects.DatabaseServers.ServicesToAdapt, objects.Rest.ServicesToAdapt)
+		p.AddAdaptServicesStep(r.withServices(func(a state.Application) bool { return !slices.Contains(later, a.Name) }), nil)
 	}
 	first, dumps, containers := r.fileSources(), r.dumpSources(), r.Containers
-	if r.Purpose == Recovery && len(objects.Servers.Steps) == 0 {
-		first, dumps = orderForFastestStart(slices.Concat(first, dumps), r.To.Services)
+	if r.Purpose == Recovery && len(objects.DatabaseServers.Steps) == 0 {
+		first, dumps = orderForFastestStart(slices.Concat(first, dumps), r.Target.Services)
 	}
 	if r.Purpose == Recovery || r.Purpose == Continuation {
 		p.warnOfSpaceShortage(r, first)
@@ -118,7 +118,7 @@ func (p *Planner) Swap(r Restore) Restore {
 	p.addMissingMountSteps(r, nil, first)
 	for i, d := range first {
 		// A proxy, for example, should not wait for a media library.
-		if r.Purpose == Recovery && d.Held.Bytes >= largeDataBytes {
+		if r.Purpose == Recovery && d.Source.Bytes >= largeDataBytes {
 			containers = p.addReadyContainerSteps(r, containers, slices.Concat(first[i:], dumps))
 		}
 		if d.IsDump() {
@@ -128,7 +128,7 @@ func (p *Planner) Swap(r Restore) Restore {
 			p.addMissingMountSteps(r, &d, first[i+1:])
 		}
 	}
-	r.List = append(r.fileSources(), dumps...)
+	r.Sources = append(r.fileSources(), dumps...)
 	r.Containers = containers
 	return r
 }
@@ -137,25 +137,25 @@ func (p *Planner) Swap(r Restore) Restore {
 // those hosts' other mounts.
 func (p *Planner) restoreOntoJoiningHosts(r Restore) {
 	for _, d := range r.fileSources() {
-		d.Place.Quiesce = nil
+		d.Destination.Quiesce = nil
 		p.addRestoreVolumeStep(r, d)
 	}
 	p.addExcludedDirectorySteps(r, func(e excludedMount) bool {
-		return slices.Contains(r.To.Arriving, e.node) && e.mayBeMissing()
+		return slices.Contains(r.Target.JoiningNodes, e.node) && e.mayBeMissing()
 	})
 	for _, held := range r.From.Backup.Data {
 		place, _ := p.Cluster.Locator.PlaceOf(r.From.Backup, held)
-		if !r.WithoutImages && !held.Missing && p.WantsPart(held.ID()) {
-			p.addSharedVolumeSteps(r, held, place, p.Places.newHostsNeedingShareAmong(held, r.To.Arriving))
+		if !r.ImagesUnreadable && !held.Missing && p.WantsPart(held.ID()) {
+			p.addSharedVolumeSteps(r, held, place, p.Places.newHostsNeedingShareAmong(held, r.Target.JoiningNodes))
 		}
 	}
 }
 
-// Define adds the steps that define database services and load their dumps, that restore networks and standalone
+// AddDumpAndDefinitionSteps adds the steps that define database services and load their dumps, that restore networks and standalone
 // containers, and that define the remaining services.
-func (p *Planner) Define(r Restore) {
+func (p *Planner) AddDumpAndDefinitionSteps(r Restore) {
 	objects := r.RequestedObjects()
-	p.addDefinitionSteps(r, objects.Servers)
+	p.addDefinitionSteps(r, objects.DatabaseServers)
 	for _, d := range r.dumpSources() {
 		p.addRestoreDumpStep(r, d)
 	}
@@ -169,60 +169,60 @@ func (p *Planner) Define(r Restore) {
 // addDefinitionSteps adds the steps in list to the plan, followed by the step that adapts their services to the target.
 func (p *Planner) addDefinitionSteps(r Restore, list Definitions) {
 	for _, d := range list.Steps {
-		if id := p.Add(d.Node, d.Step); d.Changes != "" {
-			p.Hazard(diag.ServiceReplaced, id, d.Node.Declared.Name, "%s", d.Changes)
+		if id := p.AddNodeStep(d.Node, d.Step); d.ChangeDescription != "" {
+			p.AddHazard(diag.ServiceReplaced, id, d.Node.Declared.Name, "%s", d.ChangeDescription)
 		}
 	}
-	if len(list.Adapted) > 0 {
-		p.AdaptStep(r.withServices(func(a state.Application) bool {
-			return slices.Contains(list.Adapted, a.Name)
-		}), lists.Set(list.Adapted))
+	if len(list.ServicesToAdapt) > 0 {
+		p.AddAdaptServicesStep(r.withServices(func(a state.Application) bool {
+			return slices.Contains(list.ServicesToAdapt, a.Name)
+		}), lists.Set(list.ServicesToAdapt))
 	}
 }
 
 // withServices returns a copy of r whose target has only the services that keep accepts. The copy shares the map of
 // dropped constraints with the original target.
 func (r Restore) withServices(keep func(state.Application) bool) Restore {
-	if r.To.droppedConstraints == nil {
-		r.To.droppedConstraints = map[string][]string{}
+	if r.Target.droppedConstraints == nil {
+		r.Target.droppedConstraints = map[string][]string{}
 	}
-	to := *r.To
+	to := *r.Target
 	to.Services = lists.Filter(to.Services, keep)
-	r.To = &to
+	r.Target = &to
 	return r
 }
 
-// Start adds the step that starts the stopped services and containers again. Individually requested swarm objects are
+// AddStartSteps adds the step that starts the stopped services and containers again. Individually requested swarm objects are
 // restored only after that, so that their failure keeps no other service down.
-func (p *Planner) Start(r Restore) {
+func (p *Planner) AddStartSteps(r Restore) {
 	p.warnOfOlderBackups(r)
-	hasRecord := r.Purpose == Recovery && r.Brings() || r.Purpose == Continuation && len(r.List) == 0
+	hasRecord := r.Purpose == Recovery && r.HasAnythingToRestore() || r.Purpose == Continuation && len(r.Sources) == 0
 	if hasRecord || p.needsSwarmRecord(r) {
 		text := "Scales the services back up, now that their data is restored"
 		if r.Purpose == Rollback {
 			text = "Scales the services back up, now that they are rolled back"
-		} else if len(r.To.Arriving) > 0 && len(r.stoppedServices()) == 0 {
+		} else if len(r.Target.JoiningNodes) > 0 && len(r.stoppedServices()) == 0 {
 			text = "Removes the record of the restore from the swarm"
 		}
 		if p.stopsContainers(r) {
 			text += ", and starts the containers that were stopped for them"
 		}
-		p.Step(r.Through, document.Resume, document.Safe, ReleaseTimeout, r.swarmRecordPayload(), "%s", text)
+		p.AddRestoreStep(r.Manager, document.Resume, document.Safe, ResumeTimeout, r.swarmRecordPayload(), "%s", text)
 	}
 	if r.Purpose == Parts && r.Objects != nil {
 		p.addDefinitionSteps(r, r.Objects.Rest)
 	}
 }
 
-// Await adds the step that waits for the services and containers of r to run, unless there is nothing to wait for. For
+// AddWaitStep adds the step that waits for the services and containers of r to run, unless there is nothing to wait for. For
 // a recovery, it also adds the forecast to the plan.
-func (p *Planner) Await(r Restore) {
-	wait := r.Wait
+func (p *Planner) AddWaitStep(r Restore) {
+	wait := r.ExtraWait
 	wait.Containers = lists.AppendNew(wait.Containers, p.awaitedContainers(r)...)
-	if r.Purpose == Recovery && r.To != nil {
+	if r.Purpose == Recovery && r.Target != nil {
 		awaited, faults := p.Forecast(r)
 		wait.Faults = append(wait.Faults, faults...)
-		if !r.AwaitsNone {
+		if !r.WaitsForNoService {
 			wait.Services = lists.AppendNew(wait.Services, awaited...)
 			wait.SlowToRestart = p.servicesWithLongRestartDelay(r)
 		}
@@ -255,7 +255,7 @@ func (p *Planner) Await(r Restore) {
 		s.Recovery = p.Plan.Recovery.ID
 		s.Reason = fmt.Sprintf("Waits up to %s for %s that ran before. "+
 			"The recovery fails if one does not run again, and says why.", words.Span(limit), describeAwaitedCount(wait))
-	case r.Objects != nil && len(r.Objects.Services) > 0 && !r.Brings():
+	case r.Objects != nil && len(r.Objects.Services) > 0 && !r.HasAnythingToRestore():
 		s.Repository, s.Objects = r.From.Repository, &document.ObjectsBack{
 			Backup:  r.From.Backup.ID,
 			Kind:    "service",
@@ -265,7 +265,7 @@ func (p *Planner) Await(r Restore) {
 		s.DataRestore = new(r.stepPayload())
 	}
 	s.Reason += p.describeStandbyRebuild(r)
-	p.Add(r.Through, s)
+	p.AddNodeStep(r.Manager, s)
 }
 
 // warnOfEarlyRuns adds a hazard for those of services that use their restart delay as a timer, because the restore may
@@ -274,13 +274,13 @@ func (p *Planner) warnOfEarlyRuns(r Restore, services []string) {
 	periodic := lists.Filter(services, func(name string) bool {
 		live := p.Cluster.Workloads.Application(name)
 		var restored *state.Application
-		if r.To != nil {
-			restored = state.FindApplication(r.To.Services, name)
+		if r.Target != nil {
+			restored = state.FindApplication(r.Target.Services, name)
 		}
 		return live != nil && live.IsBetweenRuns() || restored != nil && restored.IsBetweenRuns()
 	})
 	if len(periodic) > 0 {
-		p.Hazard(diag.WorkRepeats, 0, "", "%s %s may run again before the restart delay is over",
+		p.AddHazard(diag.WorkRepeats, 0, "", "%s %s may run again before the restart delay is over",
 			words.Plural(len(periodic), "Service", "Services"), words.Some(periodic))
 	}
 }
@@ -288,7 +288,7 @@ func (p *Planner) warnOfEarlyRuns(r Restore, services []string) {
 // perReplicaVolumes returns the per-task volumes of the named services, each with the node that holds its data. No
 // placement constraint sends such a task to its volume, so the run has to check where it starts.
 func (p *Planner) perReplicaVolumes(r Restore, services []string) (list []document.VolumeAt) {
-	if r.To == nil || r.From == nil {
+	if r.Target == nil || r.From == nil {
 		return nil
 	}
 	b := r.From.Backup
@@ -299,14 +299,14 @@ func (p *Planner) perReplicaVolumes(r Restore, services []string) (list []docume
 		d, isPlaced := p.Cluster.Locator.PlaceOf(b, held)
 		isOfReplica := func(a state.Application) bool {
 			isOfSlot := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
-				return state.IsTemplate(m.Source) && state.SourceMatches(m.Source, d.Volume)
+				return state.IsTemplate(m.Source) && state.MountSourceMatches(m.Source, d.Volume)
 			})
 			hasOneEach := isOfSlot && !b.IsLeftOver(held) || !isOfSlot && a.Replicas != 1 && b.HoldsPerNode(held)
-			return a.Mode == state.ModeReplicated && slices.Contains(services, a.Name) && Uses(&a, d) && hasOneEach
+			return a.Mode == state.ModeReplicated && slices.Contains(services, a.Name) && ServiceMounts(&a, d) && hasOneEach
 		}
 		isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing
-		if isOnNode && isPlaced && slices.ContainsFunc(r.To.Services, isOfReplica) {
-			list = lists.AppendNew(list, p.HomeVolumes(r, held, d)...)
+		if isOnNode && isPlaced && slices.ContainsFunc(r.Target.Services, isOfReplica) {
+			list = lists.AppendNew(list, p.VolumesOnHomeNodes(r, held, d)...)
 		}
 	}
 	return list
@@ -315,16 +315,16 @@ func (p *Planner) perReplicaVolumes(r Restore, services []string) (list []docume
 // awaitedServices returns the services that r stops, loads a dump into, or loads an image for, and that are meant to
 // run afterwards. It returns nil for a rollback, which waits for the services that ran when the backup was made.
 func (p *Planner) awaitedServices(r Restore) (names []string) {
-	if r.Purpose == Rollback || r.To == nil {
+	if r.Purpose == Rollback || r.Target == nil {
 		return nil
 	}
-	names = append(r.stoppedServices(), lists.Map(r.dumpSources(), func(d Restored) string {
-		return d.Place.Dump.Service
+	names = append(r.stoppedServices(), lists.Map(r.dumpSources(), func(d RestoredSource) string {
+		return d.Destination.Dump.Service
 	})...)
 	for _, load := range r.Images {
-		names = append(names, lists.Filter(load.Waiting, func(name string) bool {
-			a := state.FindApplication(r.To.Services, name)
-			return a == nil || len(r.To.Takers(a)) > 0
+		names = append(names, lists.Filter(load.WaitingServices, func(name string) bool {
+			a := state.FindApplication(r.Target.Services, name)
+			return a == nil || len(r.Target.EligibleNodes(a)) > 0
 		})...)
 	}
 	return lists.Filter(names, func(name string) bool {
@@ -332,7 +332,7 @@ func (p *Planner) awaitedServices(r Restore) (names []string) {
 		if a == nil || a.IsToRun() {
 			return true
 		}
-		return slices.Contains(r.Withheld, name) && !slices.Contains(a.Constraints, state.StoppedConstraint)
+		return slices.Contains(r.ServicesKeptStopped, name) && !slices.Contains(a.Constraints, state.StoppedConstraint)
 	})
 }
 

@@ -44,48 +44,48 @@ func resticRefusal(id string, lack state.ResticLack) *dataRefusal {
 	}
 }
 
-// Restored is a volume, directory or dump from a backup, together with its destination under the current configuration.
-type Restored struct {
-	Held    state.BackupData // Held is the backup's record of the source.
-	Place   cluster.Source   // Place is the destination. Its Quiesce field lists every service that uses the destination.
-	Node    *cluster.Node
-	archive state.StoredObject
-	Fills   bool // Fills is set if the source was not requested, and is only restored where no data exists.
+// RestoredSource is a volume, directory or dump from a backup, together with its destination under the current configuration.
+type RestoredSource struct {
+	Source        state.BackupData // Held is the backup's record of the source.
+	Destination   cluster.Source   // Place is the destination. Its Quiesce field lists every service that uses the destination.
+	Node          *cluster.Node
+	archive       state.StoredObject
+	OnlyIfMissing bool // Fills is set if the source was not requested, and is only restored where no data exists.
 }
 
 // dataRefusal describes why one source can't be restored.
 type dataRefusal struct{ id, code, node, reason, remedy string }
 
-// Restorable returns the wanted sources of backup c with their destinations. If any of them can't be restored, it
+// RestorableSources returns the wanted sources of backup c with their destinations. If any of them can't be restored, it
 // returns only a refusal, because a service must not find half of its data.
-func (p *Places) Restorable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
+func (p *Places) RestorableSources(c *lineage.Candidate, wanted func(id string) bool) ([]RestoredSource, *cluster.Unmet) {
 	return p.resolveSources(c, wanted, true)
 }
 
-// Recoverable is like Restorable, for applications that are already down. A lack of free space is no reason to refuse:
+// RestorableSourcesIgnoringSpace is like Restorable, for applications that are already down. A lack of free space is no reason to refuse:
 // the host rejects that one source, and the run continues with the other applications.
-func (p *Places) Recoverable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
+func (p *Places) RestorableSourcesIgnoringSpace(c *lineage.Candidate, wanted func(id string) bool) ([]RestoredSource, *cluster.Unmet) {
 	return p.resolveSources(c, wanted, false)
 }
 
-// WithSwarm returns the sources of backup c that are restored together with the swarm, or a refusal. A lack of free
+// SourcesRestoredWithSwarm returns the sources of backup c that are restored together with the swarm, or a refusal. A lack of free
 // space is a reason to refuse only for a working swarm or a move, so that nothing is stopped for data that does not
 // fit.
-func (p *Places) WithSwarm(c *lineage.Candidate) ([]Restored, *cluster.Unmet) {
+func (p *Places) SourcesRestoredWithSwarm(c *lineage.Candidate) ([]RestoredSource, *cluster.Unmet) {
 	isWorking := p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Membership.Identity.Replaces == ""
-	return p.resolveSources(c, p.ComesAlong(c), isWorking || p.Plan.Move != nil)
+	return p.resolveSources(c, p.RestoredWithSwarmFilter(c), isWorking || p.Plan.Move != nil)
 }
 
-// resolveSources implements Restorable, Recoverable and WithSwarm. If mustFit is set, it refuses sources for which their
+// resolveSources implements Restorable, Recoverable and SourcesRestoredWithSwarm. If mustFit is set, it refuses sources for which their
 // node has too little free space.
 func (p *Places) resolveSources(
 	c *lineage.Candidate, wanted func(id string) bool, mustFit bool,
-) ([]Restored, *cluster.Unmet) {
-	var list []Restored
+) ([]RestoredSource, *cluster.Unmet) {
+	var list []RestoredSource
 	var refusals []dataRefusal
 	for _, held := range c.Backup.Data {
 		isStoredImage := held.Kind == state.DataImage && !held.Missing
-		if !wanted(held.ID()) || p.IsRedundant(c.Backup, held, wanted) || p.IsNeedless(held) {
+		if !wanted(held.ID()) || p.IsRedundantSource(c.Backup, held, wanted) || p.IsEmptyAnonymousVolume(held) {
 			continue
 		}
 		if isStoredImage {
@@ -97,14 +97,14 @@ func (p *Places) resolveSources(
 		if d, refusal := p.resolveSource(c.Backup, held, list); refusal != nil {
 			// Docker creates a missing volume, but not a missing directory.
 			mayStartEmpty := held.Kind == state.DataVolume && !held.Mounted && p.Cluster.Durability.IsDisposableCopy(held)
-			if !mayStartEmpty || state.NamedBy(p.In.Only, held.ID()) {
+			if !mayStartEmpty || state.AnyPatternMatches(p.In.Only, held.ID()) {
 				refusals = append(refusals, *refusal)
 			}
 		} else if m := p.fileOwnerMismatch(c, d); m != nil {
 			refusals = append(refusals, dataRefusal{
 				id:     held.ID(),
 				code:   diag.HostUnfit,
-				node:   d.Place.Node,
+				node:   d.Destination.Node,
 				reason: m.Reason,
 				remedy: m.Remedy + ".",
 			})
@@ -112,9 +112,9 @@ func (p *Places) resolveSources(
 			refusals = append(refusals, dataRefusal{
 				id:     held.ID(),
 				code:   diag.NoRoom,
-				node:   d.Place.Node,
+				node:   d.Destination.Node,
 				reason: lack,
-				remedy: state.WithAsideAdvice("Free space on "+d.Place.Node+".", d.Node.Host.SetAsides),
+				remedy: state.WithCleanupAdvice("Free space on "+d.Destination.Node+".", d.Node.Host.SetAsides),
 			})
 		} else {
 			list = append(list, d)
@@ -122,7 +122,7 @@ func (p *Places) resolveSources(
 	}
 	// A directory comes before the sources inside it. Otherwise it would look as if it already had data.
 	all := slices.Clone(list)
-	slices.SortStableFunc(list, func(a, b Restored) int {
+	slices.SortStableFunc(list, func(a, b RestoredSource) int {
 		return a.countEnclosingDirectories(all) - b.countEnclosingDirectories(all)
 	})
 	refusals = append(refusals, p.walRefusals(c.Backup, list, wanted)...)
@@ -131,19 +131,19 @@ func (p *Places) resolveSources(
 	if len(refusals) > 0 {
 		return nil, p.mergeRefusals(c.Backup, refusals)
 	}
-	selectable := p.Selectable(c.Backup)
+	selectable := p.WithSelectableSources(c.Backup)
 	absent := slices.DeleteFunc(slices.Clone(p.In.Only), func(part string) bool {
-		if part == selection.PartSwarm || selection.IsObject(part) {
+		if part == selection.PartSwarm || selection.SelectsSwarmObjects(part) {
 			return true
 		}
-		return selection.Holds(selectable, func(id string) bool { return state.NamedBy([]string{part}, id) })
+		return selection.BackupHasMatchingPart(selectable, func(id string) bool { return state.AnyPatternMatches([]string{part}, id) })
 	})
 	if len(absent) > 0 {
 		return nil, &cluster.Unmet{
 			Code:  diag.DataUnfit,
 			About: cluster.Goal{Value: "restore " + words.List(absent) + " from backup " + c.Backup.ID},
 			Reason: fmt.Sprintf("Backup %s does not hold %s; it holds %s.", c.Backup.ID, words.List(absent),
-				words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
+				words.Few(selection.PartsOf(c.Backup), selection.MaxListedParts)),
 			Remedy: words.DidYouMean(absent[0], selection.PartsOf(c.Backup),
 				"Name one of those, or another backup. To see what a backup holds: requeen backup show"),
 		}
@@ -153,7 +153,7 @@ func (p *Places) resolveSources(
 
 // countEnclosingDirectories counts the directories in list that may contain d. A volume with driver options may be
 // inside any directory on its node.
-func (d Restored) countEnclosingDirectories(list []Restored) (depth int) {
+func (d RestoredSource) countEnclosingDirectories(list []RestoredSource) (depth int) {
 	for _, o := range list {
 		if o.mayContain(d) {
 			depth++
@@ -163,51 +163,51 @@ func (d Restored) countEnclosingDirectories(list []Restored) (depth int) {
 }
 
 // mayContain reports whether the source inner may be located inside the directory d.
-func (d Restored) mayContain(inner Restored) bool {
-	if inner.Held.IsNestedIn(d.Held) {
+func (d RestoredSource) mayContain(inner RestoredSource) bool {
+	if inner.Source.IsNestedIn(d.Source) {
 		return true
 	}
-	liesBelow := inner.Held.LiesIn(d.Held) && inner.Held.RealPath() != d.Held.RealPath()
-	if d.Node != inner.Node || d.Place.Path == "" {
+	liesBelow := inner.Source.LiesIn(d.Source) && inner.Source.RealPath() != d.Source.RealPath()
+	if d.Node != inner.Node || d.Destination.Path == "" {
 		return false
 	}
-	return inner.Held.Mounted || liesBelow || d.containsDirectory(&inner.Place)
+	return inner.Source.Mounted || liesBelow || d.containsDirectory(&inner.Destination)
 }
 
 // isOverwrittenBy reports whether an earlier step of r writes other files to the destination of the nested source d.
 // That happens if the enclosing directory comes from an older backup, which still includes those files.
-func (d Restored) isOverwrittenBy(r Restore) bool {
-	return slices.ContainsFunc(r.List, func(outer Restored) bool {
-		isWritten := outer.IsGone() || r.Replace && !outer.Fills
-		return isWritten && d.Held.IsNestedIn(outer.Held) && !outer.Held.Omits(d.Held)
+func (d RestoredSource) isOverwrittenBy(r Restore) bool {
+	return slices.ContainsFunc(r.Sources, func(outer RestoredSource) bool {
+		isWritten := outer.IsDestinationEmpty() || r.ReplacesExistingData && !outer.OnlyIfMissing
+		return isWritten && d.Source.IsNestedIn(outer.Source) && !outer.Source.Omits(d.Source)
 	})
 }
 
 // containsDirectory reports whether the directory inner is strictly below the destination of d, on the same node.
-func (d Restored) containsDirectory(inner *cluster.Source) bool {
-	if d.Place.Path == "" || inner.Node != d.Place.Node {
+func (d RestoredSource) containsDirectory(inner *cluster.Source) bool {
+	if d.Destination.Path == "" || inner.Node != d.Destination.Node {
 		return false
 	}
-	return inner.Path != d.Place.Path && state.Within(inner.Path, d.Place.Path)
+	return inner.Path != d.Destination.Path && state.IsPathWithin(inner.Path, d.Destination.Path)
 }
 
 // nestedSourceRefusals returns a refusal for each source that is not restored, but would be moved aside with a restored,
 // discovered directory around it. The archive of that directory does not contain the inner source.
-func (p *Places) nestedSourceRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
+func (p *Places) nestedSourceRefusals(b *state.Backup, list []RestoredSource) (refusals []dataRefusal) {
 	for _, outer := range list {
-		if !outer.Held.Found || p.In.Restore == "" || outer.IsGone() {
+		if !outer.Source.Found || p.In.Restore == "" || outer.IsDestinationEmpty() {
 			continue
 		}
 		for _, held := range b.Data {
 			inner, placed := p.Cluster.Locator.PlaceOf(b, held)
-			isInside := outer.containsDirectory(inner) || held.IsNestedIn(outer.Held)
-			staysInPlace := outer.Held.Omits(held) || outer.isSeparateMountBelow(inner)
+			isInside := outer.containsDirectory(inner) || held.IsNestedIn(outer.Source)
+			staysInPlace := outer.Source.Omits(held) || outer.isSeparateMountBelow(inner)
 			if placed && isInside && !staysInPlace && !includesSource(list, held.ID()) {
 				refusals = append(refusals, dataRefusal{
-					id:     outer.Held.ID(),
+					id:     outer.Source.ID(),
 					code:   diag.DataUnfit,
-					node:   outer.Place.Node,
-					reason: fmt.Sprintf("%s is inside %s, and would be moved aside with it", held.ID(), outer.Held.ID()),
+					node:   outer.Destination.Node,
+					reason: fmt.Sprintf("%s is inside %s, and would be moved aside with it", held.ID(), outer.Source.ID()),
 					remedy: "Restore " + held.ID() + ", too.",
 				})
 			}
@@ -218,20 +218,20 @@ func (p *Places) nestedSourceRefusals(b *state.Backup, list []Restored) (refusal
 
 // exclusionRefusals returns a refusal for each path in -exclude that would be replaced together with the directory
 // around it.
-func (p *Places) exclusionRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
+func (p *Places) exclusionRefusals(b *state.Backup, list []RestoredSource) (refusals []dataRefusal) {
 	for _, d := range list {
-		for _, inner := range selection.PathsInside(p.In.Exclude, d.Place.Path, d.Held.Node) {
+		for _, inner := range selection.PathsInside(p.In.Exclude, d.Destination.Path, d.Source.Node) {
 			isApart := slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return o.Subject() == inner }) ||
 				slices.ContainsFunc(b.Excluded, func(e state.ExcludedPath) bool { return e.Path == inner })
-			if isApart || state.WithinAny(inner, d.Held.NestedPaths()) {
+			if isApart || state.IsPathWithinAny(inner, d.Source.NestedPaths()) {
 				continue
 			}
-			if !d.IsGone() && !p.WantsPart(selection.PartSwarm) {
+			if !d.IsDestinationEmpty() && !p.WantsPart(selection.PartSwarm) {
 				refusals = append(refusals, dataRefusal{
-					id:     d.Held.ID(),
+					id:     d.Source.ID(),
 					code:   diag.DataUnfit,
-					node:   d.Place.Node,
-					reason: fmt.Sprintf("%s is replaced as a whole, so %s can't be excluded", d.Held.ID(), inner),
+					node:   d.Destination.Node,
+					reason: fmt.Sprintf("%s is replaced as a whole, so %s can't be excluded", d.Source.ID(), inner),
 					remedy: "Put single files back with -files.",
 				})
 			}
@@ -258,7 +258,7 @@ func (p *Places) mergeRefusals(b *state.Backup, list []dataRefusal) *cluster.Unm
 	if leavesSomething := len(p.In.Only) == 0 || slices.ContainsFunc(p.In.Only, isOther); leavesSomething {
 		without := words.Plural(len(list), "it (its", "them (their")
 		remedies = append(remedies, "To continue without "+without+
-			" services then keep the current data, or start with none):"+selection.Flags("exclude", ids))
+			" services then keep the current data, or start with none):"+selection.FormatListFlag("exclude", ids))
 	}
 	return &cluster.Unmet{
 		Code:   list[0].code,
@@ -271,10 +271,10 @@ func (p *Places) mergeRefusals(b *state.Backup, list []dataRefusal) *cluster.Unm
 
 // resolveSource returns the source held with its destination, or the reason why it can't be restored. others are the
 // sources that have been accepted so far.
-func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []Restored) (Restored, *dataRefusal) {
+func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []RestoredSource) (RestoredSource, *dataRefusal) {
 	id := held.ID()
-	refuse := func(code, node, remedy, format string, args ...any) (Restored, *dataRefusal) {
-		return Restored{}, &dataRefusal{
+	refuse := func(code, node, remedy, format string, args ...any) (RestoredSource, *dataRefusal) {
+		return RestoredSource{}, &dataRefusal{
 			id:     id,
 			code:   code,
 			node:   node,
@@ -322,69 +322,69 @@ func (p *Places) resolveSource(b *state.Backup, held state.BackupData, others []
 			"%s belongs on %s, which can't be reached", id, cfg.Node)
 	}
 	if lack := p.resticObstacle(b, held, n); lack.Exists() {
-		return Restored{}, resticRefusal(id, lack)
+		return RestoredSource{}, resticRefusal(id, lack)
 	}
-	d := Restored{Held: held, Place: *cfg, Node: n, archive: b.Stored[at]}
+	d := RestoredSource{Source: held, Destination: *cfg, Node: n, archive: b.Stored[at]}
 	if d.IsDump() {
 		return d, nil
 	}
 	if i := slices.IndexFunc(others, d.hasSameDestination); i >= 0 {
 		return refuse(diag.DataUnfit, cfg.Node, "Declare a different node for each of them.",
-			"%s and %s would both be restored to the same volume or path on %s", others[i].Held.ID(), id, cfg.Node)
+			"%s and %s would both be restored to the same volume or path on %s", others[i].Source.ID(), id, cfg.Node)
 	}
 	if repository := p.repositoryInsideDestination(d); repository != "" {
 		return refuse(diag.DataUnfit, cfg.Node, "Get its files with requeen backup files.",
 			"%s holds the repository %s, which a restore would move aside", id, repository)
 	}
-	d.Place.Quiesce = slices.Clone(cfg.Quiesce)
+	d.Destination.Quiesce = slices.Clone(cfg.Quiesce)
 	for _, name := range p.servicesUsingDestination(d) {
 		if !p.WantsPart(selection.PartSwarm) || p.In.Restore == "" { // A restored swarm has its own services.
-			d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, name)
+			d.Destination.Quiesce = lists.AppendNew(d.Destination.Quiesce, name)
 		}
 	}
 	if !p.WantsPart(selection.PartSwarm) {
-		d.Place.Quiesce = slices.DeleteFunc(d.Place.Quiesce, p.hasServiceCompleted)
+		d.Destination.Quiesce = slices.DeleteFunc(d.Destination.Quiesce, p.hasServiceCompleted)
 	}
 	// The service's spec does not name the volume yet, and changing the spec starts a task.
-	if v := cfg.Replaces; v != nil {
-		d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, v.Service)
+	if v := cfg.ReplacedAnonymousVolume; v != nil {
+		d.Destination.Quiesce = lists.AppendNew(d.Destination.Quiesce, v.Service)
 	}
 	return d, nil
 }
 
-func (d Restored) hasSameDestination(o Restored) bool {
-	return d.Node == o.Node && d.Place.Volume == o.Place.Volume && d.Place.Path == o.Place.Path
+func (d RestoredSource) hasSameDestination(o RestoredSource) bool {
+	return d.Node == o.Node && d.Destination.Volume == o.Destination.Volume && d.Destination.Path == o.Destination.Path
 }
 
 // needsSpaceInDataRoot reports whether restoring d needs free space for a full copy under Docker's data root. It is
 // false if an interrupted restore or a move has already unpacked the data there, or if only changed files are fetched.
-func (d Restored) needsSpaceInDataRoot() bool {
+func (d RestoredSource) needsSpaceInDataRoot() bool {
 	isUnpacked := func(r state.HostRestore) bool { return r.Phase != state.RestoreBegun && r.Phase != state.RestoreDone }
-	isCopiedAhead := slices.Contains(d.Node.Host.CopiesAhead, state.CopyKey(state.DataVolume, d.Place.Volume))
-	isThere := isCopiedAhead || slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), isUnpacked)
-	isOnDataRoot := d.Place.Kind == schema.DataVolume && !d.Held.Mounted
+	isCopiedAhead := slices.Contains(d.Node.Host.CopiesAhead, state.MovePrecopyKey(state.DataVolume, d.Destination.Volume))
+	isThere := isCopiedAhead || slices.ContainsFunc(d.Node.RestoresOf(d.Source.ID()), isUnpacked)
+	isOnDataRoot := d.Destination.Kind == schema.DataVolume && !d.Source.Mounted
 	return isOnDataRoot && !isThere && !d.fetchesOnlyChangedFiles()
 }
 
 // fetchesOnlyChangedFiles reports whether the restore fetches only the files that differ from those on the host. The
 // run measures how much free space they need before it stops anything.
-func (d Restored) fetchesOnlyChangedFiles() bool {
-	isTree := d.archive.InRestic() && !d.archive.Snapshot.Of(d.Held).Stream && !d.Held.File
-	isBegun := slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool {
+func (d RestoredSource) fetchesOnlyChangedFiles() bool {
+	isTree := d.archive.InRestic() && !d.archive.Snapshot.Of(d.Source).Stream && !d.Source.File
+	isBegun := slices.ContainsFunc(d.Node.RestoresOf(d.Source.ID()), func(r state.HostRestore) bool {
 		return r.Phase == state.RestoreBegun
 	})
 	// A copy that a database's own tool made is always fetched in full.
-	sharesFiles := !d.IsGone() && !slices.ContainsFunc(d.Held.Databases, state.Database.IsByTool)
+	sharesFiles := !d.IsDestinationEmpty() && !slices.ContainsFunc(d.Source.Databases, state.Database.IsByTool)
 	return isTree && (sharesFiles || isBegun)
 }
 
 // bytesNeededWith returns the free bytes that the node of d needs for d and for those of others that go to the same
 // node.
-func (d Restored) bytesNeededWith(others []Restored) int64 {
-	sum := d.Held.SizeOnDisk() + cluster.ExtraRoom
+func (d RestoredSource) bytesNeededWith(others []RestoredSource) int64 {
+	sum := d.Source.SizeOnDisk() + cluster.ExtraRoom
 	for _, o := range others {
 		if o.Node == d.Node && o.needsSpaceInDataRoot() {
-			sum += o.Held.SizeOnDisk()
+			sum += o.Source.SizeOnDisk()
 		}
 	}
 	return sum
@@ -392,27 +392,27 @@ func (d Restored) bytesNeededWith(others []Restored) int64 {
 
 // describeSpaceShortage returns why d does not fit on its node in addition to others. It returns "" if d fits, or if
 // the free space is unknown.
-func (d Restored) describeSpaceShortage(others []Restored) string {
+func (d RestoredSource) describeSpaceShortage(others []RestoredSource) string {
 	free, known := d.Node.Host.SwarmDir.RootRoom()
 	if !d.needsSpaceInDataRoot() || !known || free >= d.bytesNeededWith(others) {
 		return ""
 	}
-	return fmt.Sprintf("%s has %s free, but %s needs %s in addition to the current data", d.Place.Node,
-		words.DecimalSize(free), d.Held.ID(), words.DecimalSize(d.bytesNeededWith(others)))
+	return fmt.Sprintf("%s has %s free, but %s needs %s in addition to the current data", d.Destination.Node,
+		words.DecimalSize(free), d.Source.ID(), words.DecimalSize(d.bytesNeededWith(others)))
 }
 
 // warnOfSpaceShortage adds a hazard for each source that does not fit on its node when the sources are restored in the
 // given order.
-func (p *Planner) warnOfSpaceShortage(r Restore, ordered []Restored) {
-	var fitting []Restored
+func (p *Planner) warnOfSpaceShortage(r Restore, ordered []RestoredSource) {
+	var fitting []RestoredSource
 	for _, d := range ordered {
 		lack := d.describeSpaceShortage(fitting)
 		if lack == "" {
 			fitting = append(fitting, d)
 			continue
 		}
-		names := cmp.Or(words.Some(applicationNamesUsing(d, r.To.Services)), d.Held.Application, "its application")
-		p.Hazard(diag.DataMayNotFit, 0, d.Place.Node,
+		names := cmp.Or(words.Some(applicationNamesUsing(d, r.Target.Services)), d.Source.Application, "its application")
+		p.AddHazard(diag.DataMayNotFit, 0, d.Destination.Node,
 			"%s. If it does not fit, the run leaves %s stopped, restores the other applications, and fails", lack, names)
 	}
 }
@@ -420,23 +420,23 @@ func (p *Planner) warnOfSpaceShortage(r Restore, ordered []Restored) {
 // repositoryInsideDestination returns the path of a backup repository inside the directory that restoring d would
 // replace, or "" if there is none. It finds only repositories whose URL reveals the path. The host checks for others
 // during the run.
-func (p *Places) repositoryInsideDestination(d Restored) string {
+func (p *Places) repositoryInsideDestination(d RestoredSource) string {
 	var paths []string
-	if !d.IsGone() {
+	if !d.IsDestinationEmpty() {
 		paths = sftpRepositoryPaths(p.Cluster.Declared, d.Node)
 	}
-	if d.Node.Declared.Connection.Local || d.Held.Shared {
+	if d.Node.Declared.Connection.Local || d.Source.Shared {
 		paths = append(paths, applications.RepositoryPaths(p.Cluster.Declared)...)
 	}
-	place := d.Place.Path
-	if storage := d.Node.Host.Storage; storage != nil && storage.Volume(d.Place.Volume) != nil {
-		place = storage.Volume(d.Place.Volume).Device
+	place := d.Destination.Path
+	if storage := d.Node.Host.Storage; storage != nil && storage.Volume(d.Destination.Volume) != nil {
+		place = storage.Volume(d.Destination.Volume).Device
 	}
 	if place == "" || p.In.Restore == "" {
 		return ""
 	}
 	for _, dir := range paths {
-		if state.Within(dir, place) {
+		if state.IsPathWithin(dir, place) {
 			return dir
 		}
 	}
@@ -454,13 +454,13 @@ func sftpRepositoryPaths(cfg *schema.Config, n *cluster.Node) (paths []string) {
 	return paths
 }
 
-// IsGone reports whether the destination of d is known to be missing or empty. The files of a volume with driver
+// IsDestinationEmpty reports whether the destination of d is known to be missing or empty. The files of a volume with driver
 // options may outlast the volume, so their directory must be missing or empty too.
-func (d Restored) IsGone() bool {
-	isDeviceVacant := !d.Held.Shared &&
-		d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Held.RealPath()}).IsVacant()
-	mayOutlast := d.Place.Kind != schema.DataDirectory && d.Held.Mounted && !isDeviceVacant
-	return d.Node.Content(&d.Place).IsVacant() && !mayOutlast && !d.hasDataAtSymlinkTarget()
+func (d RestoredSource) IsDestinationEmpty() bool {
+	isDeviceVacant := !d.Source.Shared &&
+		d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Source.RealPath()}).IsMissingOrEmpty()
+	mayOutlast := d.Destination.Kind != schema.DataDirectory && d.Source.Mounted && !isDeviceVacant
+	return d.Node.Content(&d.Destination).IsMissingOrEmpty() && !mayOutlast && !d.hasDataAtSymlinkTarget()
 }
 
 // isStillOnOriginalHost reports whether the data of a discovered source is still on the machine from which it was
@@ -473,8 +473,8 @@ func (p *Places) isStillOnOriginalHost(b *state.Backup, held state.BackupData) b
 	n := p.Cluster.Membership.Node(d.Node)
 	isSameMachine := n != nil && held.Machine == state.MachineMark(n.Host.MachineID)
 	// Restarting Docker on a manager ends the task, and the next task gets an empty anonymous volume.
-	if d.Replaces != nil {
-		return isSameMachine && !n.IsManager() && n.AnonymousVolume(*d.Replaces) == held.Anonymous
+	if d.ReplacedAnonymousVolume != nil {
+		return isSameMachine && !n.IsManager() && n.AnonymousVolume(*d.ReplacedAnonymousVolume) == held.Anonymous
 	}
 	if !held.Found || !placed || !isSameMachine {
 		return false

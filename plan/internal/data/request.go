@@ -34,10 +34,10 @@ const (
 // orderForFastestStart sorts a recovery's sources so that applications can start as early as possible: small
 // applications before large ones, and within each class those with a database first. A directory still comes before the
 // sources inside it. The dumps that can be loaded only after all files are returned separately, in last.
-func orderForFastestStart(list []Restored, services []state.Application) (ordered, last []Restored) {
+func orderForFastestStart(list []RestoredSource, services []state.Application) (ordered, last []RestoredSource) {
 	isTaken := make([]bool, len(list))
 	for i, d := range list {
-		isTaken[i] = d.IsDump() && mayDependOnAnyDirectory(state.FindApplication(services, d.Place.Dump.Service))
+		isTaken[i] = d.IsDump() && mayDependOnAnyDirectory(state.FindApplication(services, d.Destination.Dump.Service))
 		if isTaken[i] {
 			last = append(last, d)
 		}
@@ -69,12 +69,12 @@ func mayDependOnAnyDirectory(server *state.Application) bool {
 
 // dataByApplication groups the sources by application, and sorts the groups by rank and size. A source may be in
 // several groups.
-func dataByApplication(list []Restored, services []state.Application) (apps []*applicationData) {
+func dataByApplication(list []RestoredSource, services []state.Application) (apps []*applicationData) {
 	byName := map[string]*applicationData{}
 	for i, d := range list {
 		names := applicationNamesUsing(d, services)
 		if len(names) == 0 {
-			names = []string{"source " + d.Held.ID()}
+			names = []string{"source " + d.Source.ID()}
 		}
 		for _, name := range names {
 			if byName[name] == nil {
@@ -83,8 +83,8 @@ func dataByApplication(list []Restored, services []state.Application) (apps []*a
 			}
 			app := byName[name]
 			app.sourceIndexes = append(app.sourceIndexes, i)
-			app.bytes += d.Held.Bytes
-			if d.IsDump() || len(d.Held.Databases) > 0 {
+			app.bytes += d.Source.Bytes
+			if d.IsDump() || len(d.Source.Databases) > 0 {
 				app.restoreRank = rankDatabase
 			}
 		}
@@ -100,7 +100,7 @@ func dataByApplication(list []Restored, services []state.Application) (apps []*a
 
 // sortSources puts the application's small sources before its large ones, and its dumps last. It also adds rankLarge to
 // the rank of a large application.
-func (app *applicationData) sortSources(list []Restored) {
+func (app *applicationData) sortSources(list []RestoredSource) {
 	if app.bytes >= largeDataBytes {
 		app.restoreRank += rankLarge
 	}
@@ -108,7 +108,7 @@ func (app *applicationData) sortSources(list []Restored) {
 		switch {
 		case list[i].IsDump():
 			return 2
-		case list[i].Held.Bytes >= largeDataBytes:
+		case list[i].Source.Bytes >= largeDataBytes:
 			return 1
 		}
 		return 0
@@ -118,12 +118,12 @@ func (app *applicationData) sortSources(list []Restored) {
 
 // applicationNamesUsing returns the names of the applications that use the source d. A dump belongs to the application
 // of its database server.
-func applicationNamesUsing(d Restored, services []state.Application) (names []string) {
+func applicationNamesUsing(d RestoredSource, services []state.Application) (names []string) {
 	isUser := func(a state.Application) bool {
 		if d.IsDump() {
-			return a.Name == d.Place.Dump.Service
+			return a.Name == d.Destination.Dump.Service
 		}
-		return Uses(&a, &d.Place) || slices.Contains(d.Place.Quiesce, a.Name)
+		return ServiceMounts(&a, &d.Destination) || slices.Contains(d.Destination.Quiesce, a.Name)
 	}
 	for _, a := range services {
 		if isUser(a) {
@@ -145,32 +145,32 @@ const (
 	Rollback     // Rollback stops whole applications, and not only the services that use the data.
 )
 
-// Restore is a request to restore applications into a target swarm. RestoreSteps plans it.
+// Restore is a request to restore applications into a target swarm. AddRestoreSteps plans it.
 type Restore struct {
-	ID      string
-	Purpose Purpose
-	Why     string             // Why is the sentence that opens the description of the first step.
-	From    *lineage.Candidate // From is the backup to restore, with its repository.
-	Newer   map[string]string  // Newer maps an application to the ID of the newer backup from which its parts are taken.
-	To      *Target
-	Through *cluster.Node // Through is the manager that runs the changes to the swarm.
+	ID                       string
+	Purpose                  Purpose
+	Reason                   string             // Why is the sentence that opens the description of the first step.
+	From                     *lineage.Candidate // From is the backup to restore, with its repository.
+	NewerBackupByApplication map[string]string  // Newer maps an application to the ID of the newer backup from which its parts are taken.
+	Target                   *Target
+	Manager                  *cluster.Node // Through is the manager that runs the changes to the swarm.
 
-	List       []Restored // List holds the volumes, directories and dumps to restore.
-	Images     []ImageLoad
-	Containers []Container
-	Objects    *Objects // Objects is nil if no service, secret, config or network is requested.
-	Replace    bool     // Replace is set if existing data is moved aside instead of being kept.
-	// AwaitsNone is set if the backups hold only the swarm's state, so that the run waits for no service.
-	AwaitsNone    bool
-	WithoutImages bool // WithoutImages is set if the backup's images and container definitions can't be read.
+	Sources              []RestoredSource // List holds the volumes, directories and dumps to restore.
+	Images               []ImageLoad
+	Containers           []Container
+	Objects              *Objects // Objects is nil if no service, secret, config or network is requested.
+	ReplacesExistingData bool     // Replace is set if existing data is moved aside instead of being kept.
+	// WaitsForNoService is set if the backups hold only the swarm's state, so that the run waits for no service.
+	WaitsForNoService bool
+	ImagesUnreadable  bool // ImagesUnreadable is set if the backup's images and container definitions can't be read.
 
-	Withheld  []string // Withheld lists services that stay stopped until the restore ends, whatever they mount.
-	Stopped   []string // Stopped lists the IDs of containers that are stopped for the restore, whatever they mount.
-	InPlaceOf []string // InPlaceOf lists the IDs of the interrupted restores that end together with this one.
-	// TakesOver maps the ID of an interrupted restore to the sources and containers that this one takes over from it.
-	TakesOver map[string][]string
-	// Wait is what the run waits for besides the services and containers that the restore stops or creates.
-	Wait document.ServiceWait
+	ServicesKeptStopped  []string // Withheld lists services that stay stopped until the restore ends, whatever they mount.
+	ContainersToStop     []string // Stopped lists the IDs of containers that are stopped for the restore, whatever they mount.
+	SupersededRestoreIDs []string // SupersededRestoreIDs lists the IDs of the interrupted restores that end together with this one.
+	// PartsTakenOverByRestoreID maps the ID of an interrupted restore to the sources and containers that this one takes over from it.
+	PartsTakenOverByRestoreID map[string][]string
+	// ExtraWait is what the run waits for besides the services and containers that the restore stops or creates.
+	ExtraWait document.ServiceWait
 }
 
 // RequestedObjects returns the steps for the services, secrets, configs and networks that r restores. There are none if
@@ -185,50 +185,52 @@ func (r Restore) RequestedObjects() Objects {
 // Objects holds the steps that restore service specs and the secrets, configs and networks that they refer to, grouped
 // by when they run.
 type Objects struct {
-	// First runs before any source is restored, for services that stay stopped until then.
-	First       Definitions
-	Servers     Definitions           // Servers defines the database services into which dumps are loaded.
-	Networks    Definitions           // Networks defines the networks that standalone containers need.
-	Rest        Definitions           // Rest defines all other objects.
-	Services    []document.ObjectBack // Services lists the services that the steps define and the run waits for.
-	StayStopped []string              // StayStopped lists the IDs of the containers that a rollback does not start again.
+	// BeforeData runs before any source is restored, for services that stay stopped until then.
+	BeforeData            Definitions
+	DatabaseServers       Definitions           // Servers defines the database services into which dumps are loaded.
+	Networks              Definitions           // Networks defines the networks that standalone containers need.
+	Rest                  Definitions           // Rest defines all other objects.
+	Services              []document.ObjectBack // Services lists the services that the steps define and the run waits for.
+	ContainersLeftStopped []string              // ContainersLeftStopped lists the IDs of the containers that a rollback does not start again.
 }
 
 // Definitions is a group of steps that create or update swarm objects.
 type Definitions struct {
-	Steps   []Definition
-	Adapted []string // Adapted lists the services whose specs are adapted to the target swarm after these steps.
+	Steps           []Definition
+	ServicesToAdapt []string // Adapted lists the services whose specs are adapted to the target swarm after these steps.
 }
 
 // Definition is a step that creates or updates swarm objects, and that has not been added to the plan yet.
 type Definition struct {
-	Node    *cluster.Node
-	Step    document.Step
-	Changes string // Changes describes how an existing service changes. It is set only if that needs an approval.
+	Node              *cluster.Node
+	Step              document.Step
+	ChangeDescription string // Changes describes how an existing service changes. It is set only if that needs an approval.
 }
 
-// Brings reports whether r restores any source, image or container.
-func (r Restore) Brings() bool { return len(r.List)+len(r.Images)+len(r.Containers) > 0 }
+// HasAnythingToRestore reports whether r restores any source, image or container.
+func (r Restore) HasAnythingToRestore() bool {
+	return len(r.Sources)+len(r.Images)+len(r.Containers) > 0
+}
 
 // fileSources returns the volumes and directories that r restores, without the dumps.
-func (r Restore) fileSources() []Restored {
-	return slices.DeleteFunc(slices.Clone(r.List), Restored.IsDump)
+func (r Restore) fileSources() []RestoredSource {
+	return slices.DeleteFunc(slices.Clone(r.Sources), RestoredSource.IsDump)
 }
 
 // dumpSources returns the dumps that r restores. Place.Quiesce of each lists the clients that stay stopped while it is
 // loaded.
-func (r Restore) dumpSources() []Restored {
-	return lists.Map(lists.Filter(r.List, Restored.IsDump), func(d Restored) Restored {
-		d.Place.Quiesce = dumpClientServices(d.Place.Dump, r.To.Services)
+func (r Restore) dumpSources() []RestoredSource {
+	return lists.Map(lists.Filter(r.Sources, RestoredSource.IsDump), func(d RestoredSource) RestoredSource {
+		d.Destination.Quiesce = dumpClientServices(d.Destination.Dump, r.Target.Services)
 		return d
 	})
 }
 
 // stoppedServices returns the sorted names of the services that are stopped during the restore.
 func (r Restore) stoppedServices() []string {
-	names := slices.Clone(r.Withheld)
+	names := slices.Clone(r.ServicesKeptStopped)
 	for _, d := range slices.Concat(r.fileSources(), r.dumpSources()) {
-		names = append(names, d.Place.Quiesce...)
+		names = append(names, d.Destination.Quiesce...)
 	}
 	return lists.Set(names)
 }
@@ -244,16 +246,16 @@ func (r Restore) swarmRecordPayload() document.DataRestore {
 		ID:        r.ID,
 		Backup:    r.From.Backup.ID,
 		Services:  r.stoppedServices(),
-		InPlaceOf: r.InPlaceOf,
-		TakesOver: r.TakesOver,
-		Newer:     r.Newer,
+		InPlaceOf: r.SupersededRestoreIDs,
+		TakesOver: r.PartsTakenOverByRestoreID,
+		Newer:     r.NewerBackupByApplication,
 	}
 }
 
-// NoteNewer records that an application is restored from the given backup instead of r.From.
-func (r *Restore) NoteNewer(application, backup string) {
-	if r.Newer == nil {
-		r.Newer = map[string]string{}
+// UseNewerBackupFor records that an application is restored from the given backup instead of r.From.
+func (r *Restore) UseNewerBackupFor(application, backup string) {
+	if r.NewerBackupByApplication == nil {
+		r.NewerBackupByApplication = map[string]string{}
 	}
-	r.Newer[application] = backup
+	r.NewerBackupByApplication[application] = backup
 }

@@ -27,14 +27,14 @@ import (
 const (
 	stopWorkloadsTimeout = 10 * time.Minute
 	restoreDataTimeout   = 12 * time.Hour
-	ReleaseTimeout       = 5 * time.Minute
+	ResumeTimeout        = 5 * time.Minute
 )
 
 // containersStoppedByInterruptedRun returns the IDs of the containers that an interrupted run has stopped, for r itself
 // or for a restore that r supersedes.
 func (p *Planner) containersStoppedByInterruptedRun(r Restore) (ids []string) {
 	for _, o := range cluster.PendingRestores(p.Cluster.Observed) {
-		if o.ID == r.ID || slices.Contains(r.InPlaceOf, o.ID) {
+		if o.ID == r.ID || slices.Contains(r.SupersededRestoreIDs, o.ID) {
 			ids = append(ids, o.Stopped...)
 		}
 	}
@@ -42,18 +42,18 @@ func (p *Planner) containersStoppedByInterruptedRun(r Restore) (ids []string) {
 }
 
 // addRestoreVolumeStep adds the step that restores the volume or directory d, and its hazards.
-func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
-	b := backupStoring(r.From.Backup, d.Held)
-	where := fmt.Sprintf("volume %q", d.Place.Volume)
-	if d.Place.Kind == schema.DataDirectory {
-		where = d.Place.Path
-	} else if d.Held.Anonymous != "" {
-		where = "the anonymous volume " + state.SourceSubject(d.Held.Name)
+func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
+	b := backupStoring(r.From.Backup, d.Source)
+	where := fmt.Sprintf("volume %q", d.Destination.Volume)
+	if d.Destination.Kind == schema.DataDirectory {
+		where = d.Destination.Path
+	} else if d.Source.Anonymous != "" {
+		where = "the anonymous volume " + state.SourceVolumeOrPath(d.Source.Name)
 	}
 	isOverwritten := d.isOverwrittenBy(r)
-	gone := d.IsGone() && !isOverwritten
-	r.Replace = r.Replace && !d.Fills || isOverwritten
-	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.Held.ID())
+	gone := d.IsDestinationEmpty() && !isOverwritten
+	r.ReplacesExistingData = r.ReplacesExistingData && !d.OnlyIfMissing || isOverwritten
+	was := cluster.HostRestoreOf(p.Cluster.Membership.Nodes, r.ID, d.Source.ID())
 	back := was != nil && was.Phase == state.RestoreDone
 	displaced := p.describeDisplacedData(r, d)
 	risk, what := document.Safe, "The destination has no data now"
@@ -63,7 +63,7 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 	case displaced != "":
 		risk, what = document.Destructive, displaced
 	case gone:
-	case r.Replace:
+	case r.ReplacesExistingData:
 		risk, what = document.Destructive, "The current data is moved aside, not deleted"
 	default:
 		what = "If the destination has data, that data is kept and nothing is restored"
@@ -73,56 +73,56 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 		what += ". " + finished
 		notice = words.Sentence(finished)
 	}
-	links := MovedLinksOf(r.From.Backup, d.Held, &d.Place, d.Node, r.Replace)
+	links := MovedLinksOf(r.From.Backup, d.Source, &d.Destination, d.Node, r.ReplacesExistingData)
 	where += d.describeSymlinkTarget(links)
 	moved := ""
-	origin := document.Origin{Application: d.Held.Application, TakenAt: b.FirstRead()}
-	if d.Held.Node != d.Place.Node {
-		moved = fmt.Sprintf(", from %s", d.Held.Node)
-		origin.Node = d.Held.Node
+	origin := document.Origin{Application: d.Source.Application, TakenAt: b.FirstRead()}
+	if d.Source.Node != d.Destination.Node {
+		moved = fmt.Sprintf(", from %s", d.Source.Node)
+		origin.Node = d.Source.Node
 	}
 	those := "the data from"
-	if old, into := state.SplitRenamed(d.Held.ID()); into != "" {
+	if old, into := state.SplitRenamedSource(d.Source.ID()); into != "" {
 		moved, those = moved+", the copy of "+old, "the data that "+old+" had"
 	}
 	payload := document.DataRestore{
 		ID:           r.ID,
 		Backup:       b.ID,
-		Services:     slices.Clone(d.Place.Quiesce),
-		Kind:         d.Place.Kind,
-		Name:         d.Place.Name,
-		Volume:       d.Place.Volume,
-		Path:         d.Place.Path,
-		Inside:       d.Held.Inside,
+		Services:     slices.Clone(d.Destination.Quiesce),
+		Kind:         d.Destination.Kind,
+		Name:         d.Destination.Name,
+		Volume:       d.Destination.Volume,
+		Path:         d.Destination.Path,
+		Inside:       d.Source.Inside,
 		ObjectSHA256: d.archive.SHA256,
-		Bytes:        d.Held.Bytes,
-		Files:        d.Held.Files,
-		Replace:      r.Replace,
+		Bytes:        d.Source.Bytes,
+		Files:        d.Source.Files,
+		Replace:      r.ReplacesExistingData,
 		Gone:         gone,
-		Outer:        d.Held.OuterPath(),
-		Nested:       d.Held.NestedPaths(),
+		Outer:        d.Source.OuterPath(),
+		Nested:       d.Source.NestedPaths(),
 	}
-	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
+	id := p.AddRestoreStep(d.Node, document.RestoreVolume, risk, restoreDataTimeout, payload,
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
-		where, d.Place.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes),
-		words.Count(int(d.Held.Files), "file", "files"), moved, what)
-	p.Plan.Steps[id-1].Repository = p.Places.Holder(r.From, d.Held.Earlier).Repository
+		where, d.Destination.Node, b.ID, words.Span(p.In.Now.Sub(b.FirstRead())), words.DecimalSize(d.Source.Bytes),
+		words.Count(int(d.Source.Files), "file", "files"), moved, what)
+	p.Plan.Steps[id-1].Repository = p.Places.BackupHoldingPart(r.From, d.Source.Earlier).Repository
 	p.Plan.Steps[id-1].Origin, p.Plan.Steps[id-1].Notice = &origin, notice
-	if r.Replace { // Otherwise the step keeps the files of the network share.
+	if r.ReplacesExistingData { // Otherwise the step keeps the files of the network share.
 		p.Plan.Steps[id-1].DataRestore.BareMountPoint = bareMountPoint(r.From.Backup, d)
 	}
 	if back {
 		links.Target = nil // Nothing is replaced a second time.
 	}
-	p.allowChangedSymlinks(id, d.Held, links, "To leave that path unchanged, add: "+words.Argument("-exclude="+d.Held.ID()))
-	p.warnOfFlawedCopy(id, r, d.Held)
-	p.warnOfDatabaseOmissions(r, d.Held)
-	p.warnOfCopyFromOtherMachine(r.From, d.Held)
-	if away := d.Held.ID() + "@" + d.Held.AwayOn; b.Holds(away) {
+	p.allowChangedSymlinks(id, d.Source, links, "To leave that path unchanged, add: "+words.Argument("-exclude="+d.Source.ID()))
+	p.warnOfFlawedCopy(id, r, d.Source)
+	p.warnOfDatabaseOmissions(r, d.Source)
+	p.warnOfCopyFromOtherMachine(r.From, d.Source)
+	if away := d.Source.ID() + "@" + d.Source.AwayOn; b.Holds(away) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.ReadElsewhere,
 			Text: fmt.Sprintf("At the time of backup %s, the service that uses %s ran on %s without that data. "+
-				"What it wrote on that node is not restored.", b.ID, d.Held.ID(), d.Held.AwayOn),
+				"What it wrote on that node is not restored.", b.ID, d.Source.ID(), d.Source.AwayOn),
 			Remedy: fmt.Sprintf("To see those files: requeen backup files %s %s", b.ID, words.Argument(away)),
 		})
 	}
@@ -132,36 +132,36 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d Restored) {
 	other := ""
 	// In a recovery, the restore of the swarm reports the other branch.
 	if p.In.Restore == "latest" && r.Purpose != Recovery {
-		other = p.finder.OtherBranch()
+		other = p.finder.OtherBranchNote()
 	}
 	switch {
 	case back:
 	case displaced != "":
-		p.Hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s is replaced by the data from %s ago (%s). %s",
+		p.AddHazard(diag.DataReplaced, id, d.Destination.Node, "The current data of %s is replaced by the data from %s ago (%s). %s",
 			where, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), displaced)
 	case gone:
-		p.finder.UsesOneBranch(r.From.Backup, other)
-	case r.Replace:
+		p.finder.WarnOfOtherBranch(r.From.Backup, other)
+	case r.ReplacesExistingData:
 		unseen := ""
 		if p.In.Restore == "latest" {
-			unseen = p.finder.UnseenRepositories() + other
+			unseen = p.finder.UnreadRepositoriesNote() + other
 		}
-		p.Hazard(diag.DataReplaced, id, d.Place.Node,
+		p.AddHazard(diag.DataReplaced, id, d.Destination.Node,
 			"The current data of %s on %s is replaced by %s %s ago (%s). It is moved aside, not deleted%s",
-			where, d.Place.Node, those, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), unseen)
+			where, d.Destination.Node, those, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), unseen)
 	default:
-		p.Hazard(diag.DataKept, id, d.Place.Node, "If %s on %s holds any data, that data is kept and nothing is "+
+		p.AddHazard(diag.DataKept, id, d.Destination.Node, "If %s on %s holds any data, that data is kept and nothing is "+
 			"restored. To replace it: requeen plan -restore=%s -only=%s",
-			where, d.Place.Node, b.ID, d.Held.ID())
+			where, d.Destination.Node, b.ID, d.Source.ID())
 	}
 }
 
-// Step adds a restore step on node n with the payload r and a formatted description. It returns the step's ID.
-func (p *Planner) Step(
+// AddRestoreStep adds a restore step on node n with the payload r and a formatted description. It returns the step's ID.
+func (p *Planner) AddRestoreStep(
 	n *cluster.Node, kind document.Kind, risk document.Risk, timeout time.Duration, r document.DataRestore,
 	format string, args ...any,
 ) int {
-	return p.Add(n, document.Step{
+	return p.AddNodeStep(n, document.Step{
 		Kind:           kind,
 		Risk:           risk,
 		TimeoutSeconds: draft.Seconds(timeout),
@@ -187,12 +187,12 @@ func (p *Planner) restoreID(c *lineage.Candidate, purpose string) string {
 }
 
 // includesSource reports whether list includes the source with the given ID.
-func includesSource(list []Restored, source string) bool {
-	return slices.ContainsFunc(list, func(d Restored) bool { return d.Held.ID() == source })
+func includesSource(list []RestoredSource, source string) bool {
+	return slices.ContainsFunc(list, func(d RestoredSource) bool { return d.Source.ID() == source })
 }
 
-// Who returns the services of an interrupted restore as a sorted list for a message, or "" if it has none.
-func Who(r *cluster.PendingRestore) string {
+// DescribePendingServices returns the services of an interrupted restore as a sorted list for a message, or "" if it has none.
+func DescribePendingServices(r *cluster.PendingRestore) string {
 	names := slices.Concat(r.Waiting, r.Again)
 	slices.Sort(names)
 	return words.List(names)
@@ -261,13 +261,13 @@ func (p *Planner) descendsViaRestore(from *state.Backup, held state.BackupData, 
 // service has been writing on another node, those writes stay behind, so the step becomes destructive and needs an
 // approval. Nothing is added if a service that uses d has several tasks or replicas, because each of those has its own
 // volume.
-func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d Restored) {
+func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d RestoredSource) {
 	to := d.Node.Entry
 	if p.Cluster.Observed.Swarm == nil || to == nil {
 		return
 	}
-	users := cluster.UsersOf(p.Cluster.Observed.Swarm, d.Place.Quiesce, d.Place.Volume, state.Home(to.ID),
-		state.Home(d.Held.NodeID))
+	users := cluster.UsersOf(p.Cluster.Observed.Swarm, d.Destination.Quiesce, d.Destination.Volume, state.Home(to.ID),
+		state.Home(d.Source.NodeID))
 	if slices.ContainsFunc(users, func(s *state.ServiceScale) bool { return len(s.RunsOn) > 1 || s.Replicas > 1 }) {
 		return
 	}
@@ -275,7 +275,7 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d Restored) {
 		excluding := r.excludingConstraints(s, to)
 		elsewhere := len(s.RunsOn) > 0 && !slices.Contains(s.RunsOn, to.ID)
 		isScaledToZero := len(s.RunsOn) == 0 && s.Replicas == 0 && s.Scale == ""
-		start := p.LetStart(d.Node, excluding, s.Name, isScaledToZero)
+		start := p.StartOnNodeRemedy(d.Node, excluding, s.Name, isScaledToZero)
 		switch {
 		case elsewhere:
 			on := p.Cluster.Membership.DescribeEntries(s.RunsOn)
@@ -283,14 +283,14 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d Restored) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code: diag.DataReplaced,
 				Step: step,
-				Node: d.Place.Node,
+				Node: d.Destination.Node,
 				Text: fmt.Sprintf("%s runs on %s, with a separate volume on that node. "+
 					"What it has written since the backup stays on %[2]s. "+
-					"After the restore it starts on %[3]s, with the restored data.", s.Name, on, d.Place.Node),
+					"After the restore it starts on %[3]s, with the restored data.", s.Name, on, d.Destination.Node),
 				Remedy: fmt.Sprintf("To keep those writes, stop the clients of %s from writing, "+
 					"declare %s on %s once more, and back it up (requeen apply -backup). "+
 					"Then declare it on %s again, and repeat this plan.",
-					s.Name, d.Held.ID(), on, d.Place.Node),
+					s.Name, d.Source.ID(), on, d.Destination.Node),
 			})
 			if len(excluding) > 0 || !to.TakesTasks() && !to.Down() {
 				p.Plan.Hazards[len(p.Plan.Hazards)-1].Remedy += " " + start
@@ -298,31 +298,31 @@ func (p *Planner) warnOfPlacementConflicts(step int, r Restore, d Restored) {
 		case len(excluding) > 0:
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code:   diag.NotAsItWas,
-				Node:   d.Place.Node,
+				Node:   d.Destination.Node,
 				Remedy: start,
 				Text: fmt.Sprintf("%s can't start on %s, where its data is restored: %s %s it off that node.", s.Name,
-					d.Place.Node,
+					d.Destination.Node,
 					words.List(excluding), words.Plural(len(excluding), "keeps", "keep")),
 			})
 		case !to.TakesTasks() && !to.Down():
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code: diag.NotAsItWas,
-				Node: d.Place.Node,
+				Node: d.Destination.Node,
 				Remedy: "After the apply: docker node update --availability active " +
 					p.Cluster.Membership.NodeArgument(to),
 				Text: fmt.Sprintf("%s can't start on %s, where its data is restored, "+
 					"because that node accepts no tasks now.", s.Name,
-					d.Place.Node),
+					d.Destination.Node),
 			})
 		case r.replacesServiceSpec(s.Name): // The service gets its replica count from the backup.
 		case isScaledToZero && placement.FitsElsewhere(p.Cluster.Observed.Swarm.Nodes, s.Constraints, to.ID):
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 				Code:   diag.DataLeftBehind,
-				Node:   d.Place.Node,
+				Node:   d.Destination.Node,
 				Remedy: start,
 				Text: fmt.Sprintf("%s stays scaled to 0. When you start it, "+
 					"the swarm may choose a node other than %s, where it would run without its data.", s.Name,
-					d.Place.Node),
+					d.Destination.Node),
 			})
 		}
 	}
@@ -335,24 +335,24 @@ func (r Restore) excludingConstraints(s *state.ServiceScale, n *state.SwarmNode)
 		return nil
 	}
 	constraints := s.Constraints
-	if isAdapted := r.Objects == nil || slices.Contains(r.Objects.Rest.Adapted, s.Name); isAdapted && r.To != nil {
-		constraints = placement.WithSuccessors(constraints, r.To.Successions)
+	if isAdapted := r.Objects == nil || slices.Contains(r.Objects.Rest.ServicesToAdapt, s.Name); isAdapted && r.Target != nil {
+		constraints = placement.WithSuccessors(constraints, r.Target.Successions)
 	}
-	return placement.Unfulfilled(n, constraints)
+	return placement.UnsatisfiedConstraints(n, constraints)
 }
 
 // replacesServiceSpec reports whether r replaces the spec of an existing service with the spec from the backup.
 func (r Restore) replacesServiceSpec(service string) bool {
 	objects := r.RequestedObjects()
-	return slices.ContainsFunc(slices.Concat(objects.First.Steps, objects.Servers.Steps, objects.Rest.Steps),
+	return slices.ContainsFunc(slices.Concat(objects.BeforeData.Steps, objects.DatabaseServers.Steps, objects.Rest.Steps),
 		func(d Definition) bool {
-			return d.Step.Kind == document.UpdateService && d.Changes != "" && d.Step.Objects.Objects[0].Name == service
+			return d.Step.Kind == document.UpdateService && d.ChangeDescription != "" && d.Step.Objects.Objects[0].Name == service
 		})
 }
 
-// LetStart returns a remedy with the commands that make a service start on node n, and on no other, after the restore.
+// StartOnNodeRemedy returns a remedy with the commands that make a service start on node n, and on no other, after the restore.
 // excluding lists the constraints that must be removed. scaled is set if somebody scaled the service to 0 by hand.
-func (p *Planner) LetStart(n *cluster.Node, excluding []string, service string, scaled bool) string {
+func (p *Planner) StartOnNodeRemedy(n *cluster.Node, excluding []string, service string, scaled bool) string {
 	on := n.Entry
 	text := "After the apply, let it start on " + n.Declared.Name + ": "
 	if !on.TakesTasks() && !on.Down() {
@@ -372,41 +372,41 @@ func (p *Planner) LetStart(n *cluster.Node, excluding []string, service string, 
 // IsNeeded reports whether the source held is worth restoring along with the wanted sources: it is neither redundant
 // nor an empty anonymous volume.
 func (p *Places) IsNeeded(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
-	return !p.IsRedundant(b, held, wanted) && !p.IsNeedless(held)
+	return !p.IsRedundantSource(b, held, wanted) && !p.IsEmptyAnonymousVolume(held)
 }
 
-// UsesAsData is like Uses, but ignores mounts of system directories above place, such as / for a monitoring agent.
-func UsesAsData(a *state.Application, place *cluster.Source) bool {
+// ServiceMountsAsData is like Uses, but ignores mounts of system directories above place, such as / for a monitoring agent.
+func ServiceMountsAsData(a *state.Application, place *cluster.Source) bool {
 	own := *a
 	own.Mounts = lists.Filter(a.Mounts, func(m state.DataMount) bool {
 		dir := m.Directory()
-		return dir == "" || !state.Within(place.Path, dir) || dir == place.Path || applications.IsData(dir, "")
+		return dir == "" || !state.IsPathWithin(place.Path, dir) || dir == place.Path || applications.IsDataPath(dir, "")
 	})
-	return Uses(&own, place)
+	return ServiceMounts(&own, place)
 }
 
-// IsOnlySeenBy reports whether service a can reach d only through a mount of a system directory above it, such as /.
-func (d Restored) IsOnlySeenBy(a *state.Application) bool {
-	place := &d.Place
-	if storage := d.Node.Host.Storage; storage != nil && !Uses(a, place) {
+// IsOnlyVisibleViaSystemMount reports whether service a can reach d only through a mount of a system directory above it, such as /.
+func (d RestoredSource) IsOnlyVisibleViaSystemMount(a *state.Application) bool {
+	place := &d.Destination
+	if storage := d.Node.Host.Storage; storage != nil && !ServiceMounts(a, place) {
 		if v := storage.Volume(place.Volume); v != nil && v.Device != "" {
 			place = &cluster.Source{Kind: state.DataDirectory, Path: v.Device}
 		}
 	}
-	return Uses(a, place) && !UsesAsData(a, place)
+	return ServiceMounts(a, place) && !ServiceMountsAsData(a, place)
 }
 
-// MovesTag reports whether the load replaces a different image that a node has under the same tag.
-func (l ImageLoad) MovesTag() bool {
-	image := l.Held.Image
-	return !l.Fills && slices.ContainsFunc(l.Nodes, func(n *cluster.Node) bool {
+// ReplacesTaggedImage reports whether the load replaces a different image that a node has under the same tag.
+func (l ImageLoad) ReplacesTaggedImage() bool {
+	image := l.Source.Image
+	return !l.OnlyIfMissing && slices.ContainsFunc(l.Nodes, func(n *cluster.Node) bool {
 		return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true)
 	})
 }
 
-// UnfinishedRollback returns the refusal to end the interrupted rollback r with a restore of only data, because the
+// UnfinishedRollbackRefusal returns the refusal to end the interrupted rollback r with a restore of only data, because the
 // services would start with their newer specs. flags are appended to the command that finishes the rollback.
-func UnfinishedRollback(goal cluster.Goal, r *cluster.PendingRestore, flags ...string) *cluster.Unmet {
+func UnfinishedRollbackRefusal(goal cluster.Goal, r *cluster.PendingRestore, flags ...string) *cluster.Unmet {
 	flags = lists.Map(slices.Concat(r.Rollback.Parts, flags), words.Argument)
 	return &cluster.Unmet{
 		Code:   diag.RollbackUnfinished,
@@ -418,29 +418,29 @@ func UnfinishedRollback(goal cluster.Goal, r *cluster.PendingRestore, flags ...s
 
 const anonymousVolumeKeptMessage = "The current anonymous volume is kept for at least a week"
 
-// IsNeedless reports whether held is a service's anonymous volume that had no files and is not named in -only. It need
+// IsEmptyAnonymousVolume reports whether held is a service's anonymous volume that had no files and is not named in -only. It need
 // not be restored, because the next task gets an empty volume without any change to the service.
-func (p *Places) IsNeedless(held state.BackupData) bool {
+func (p *Places) IsEmptyAnonymousVolume(held state.BackupData) bool {
 	_, isOfService := held.ServiceVolume()
-	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 && held.Bytes == held.Files*state.EntryBytes &&
+	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 && held.Bytes == held.Files*state.EntryOverheadBytes &&
 		held.Grade().IsTrusted()
 	return isOfService && (held.Empty() || hasOnlyFolders) && !slices.Contains(p.In.Only, held.ID())
 }
 
-// ReplacedServices returns the services whose anonymous volumes are restored together with the swarm from backup c.
-func (p *Places) ReplacedServices(c *lineage.Candidate) (names []string) {
+// ServicesWithRestoredAnonymousVolumes returns the services whose anonymous volumes are restored together with the swarm from backup c.
+func (p *Places) ServicesWithRestoredAnonymousVolumes(c *lineage.Candidate) (names []string) {
 	for _, held := range c.Backup.Data {
-		if v, isOfService := held.ServiceVolume(); isOfService && p.ComesAlong(c)(held.ID()) && !p.IsNeedless(held) {
+		if v, isOfService := held.ServiceVolume(); isOfService && p.RestoredWithSwarmFilter(c)(held.ID()) && !p.IsEmptyAnonymousVolume(held) {
 			names = append(names, v.Service)
 		}
 	}
 	return names
 }
 
-// EmptiedWords returns the warning that a service loses its anonymous volume held when Docker restarts on the surviving
+// DescribeLostAnonymousVolume returns the warning that a service loses its anonymous volume held when Docker restarts on the surviving
 // manager n. The volume that stays on the host is newer than any backup. It returns "" for any other kind of source,
 // and for a cache.
-func (p *Places) EmptiedWords(b *state.Backup, held state.BackupData, n *cluster.Node) string {
+func (p *Places) DescribeLostAnonymousVolume(b *state.Backup, held state.BackupData, n *cluster.Node) string {
 	v, isOfService := held.ServiceVolume()
 	if !isOfService || !n.IsManager() || held.Empty() || p.Cluster.Durability.IsDisposableCopy(held) {
 		return ""
@@ -453,18 +453,18 @@ func (p *Places) EmptiedWords(b *state.Backup, held state.BackupData, n *cluster
 
 // describeDisplacedData returns a sentence on what happens to the newer data that a service has at the mount point of
 // the restored anonymous volume d. It returns "" if there can be no such data.
-func (p *Planner) describeDisplacedData(r Restore, d Restored) string {
-	v := d.Place.Replaces
+func (p *Planner) describeDisplacedData(r Restore, d RestoredSource) string {
+	v := d.Destination.ReplacedAnonymousVolume
 	if v == nil {
 		return ""
 	}
 	a := p.Cluster.Workloads.Application(v.Service)
-	isOwnHost := !d.Node.Fresh() && d.Held.Machine == state.MachineMark(d.Node.Host.MachineID)
+	isOwnHost := !d.Node.Fresh() && d.Source.Machine == state.MachineMark(d.Node.Host.MachineID)
 	switch {
 	case r.Purpose != Recovery && p.isAnonymousVolumeInUse(d):
 		return anonymousVolumeKeptMessage
 	case r.Purpose != Recovery && a != nil && !a.MountsVolume(v.Named()),
-		r.Purpose == Recovery && isOwnHost && d.IsGone():
+		r.Purpose == Recovery && isOwnHost && d.IsDestinationEmpty():
 		return fmt.Sprintf("The volume or directory that %s has at %s now is not deleted, "+
 			"but the service no longer uses it", v.Service, v.Target)
 	}
@@ -473,8 +473,8 @@ func (p *Planner) describeDisplacedData(r Restore, d Restored) string {
 
 // isAnonymousVolumeInUse reports whether a task is using the anonymous volume that restoring d replaces with a named
 // volume.
-func (p *Planner) isAnonymousVolumeInUse(d Restored) bool {
-	v := d.Place.Replaces
+func (p *Planner) isAnonymousVolumeInUse(d RestoredSource) bool {
+	v := d.Destination.ReplacedAnonymousVolume
 	return v != nil && slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 		return n.AnonymousVolume(*v) != ""
 	})
@@ -488,7 +488,7 @@ func (p *Places) hasServiceCompleted(service string) bool {
 
 // describeCompletedServices returns a sentence that names the completed services which use d and will not run again, or
 // "" if there are none.
-func (p *Planner) describeCompletedServices(d Restored) string {
+func (p *Planner) describeCompletedServices(d RestoredSource) string {
 	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return ""
 	}
@@ -497,7 +497,7 @@ func (p *Planner) describeCompletedServices(d Restored) string {
 		if !a.HasEnded() || a.IsJob() {
 			continue
 		}
-		if Uses(&a, &d.Place) && d.Place.Replaces == nil {
+		if ServiceMounts(&a, &d.Destination) && d.Destination.ReplacedAnonymousVolume == nil {
 			names = append(names, a.Name)
 		}
 	}

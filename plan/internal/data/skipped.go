@@ -10,9 +10,9 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// WarnOfSkipped adds a hazard for each lost source that r leaves out because it looks like a log or a cache. That guess
+// WarnOfSkippedLogsAndCaches adds a hazard for each lost source that r leaves out because it looks like a log or a cache. That guess
 // can be wrong for a data store that requeen does not recognise.
-func (p *Planner) WarnOfSkipped(r Restore, isLost func(state.BackupData) bool) {
+func (p *Planner) WarnOfSkippedLogsAndCaches(r Restore, isLost func(state.BackupData) bool) {
 	b := r.From.Backup
 	for _, held := range b.Data {
 		isGuessed := p.Cluster.Durability.Of(held.ID()) == state.LogOrCache && p.Cluster.Durability.IsDisposableCopy(held)
@@ -20,7 +20,7 @@ func (p *Planner) WarnOfSkipped(r Restore, isLost func(state.BackupData) bool) {
 		if !isGuessed || !hasOwnFiles {
 			continue
 		}
-		if !p.WantsPart(held.ID()) || p.Restores(r, held) || !isLost(held) {
+		if !p.WantsPart(held.ID()) || p.PlanRestoresSource(r, held) || !isLost(held) {
 			continue
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,

@@ -19,16 +19,16 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// CompareSuccessors compares each host in hosts that has no swarm state with the node of backup b that it replaces. It
+// CheckReplacementHosts compares each host in hosts that has no swarm state with the node of backup b that it replaces. It
 // returns the differences that refuse the plan, and adds the others as hazards. File ownership is checked separately
 // for each source, because a source may come from another backup.
-func (p *Places) CompareSuccessors(
+func (p *Places) CheckReplacementHosts(
 	b *state.Backup, services []state.Application, hosts []*cluster.Node,
 ) (refusals []cluster.Unmet) {
 	containers := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return p.WantsPart(c.ID()) })
 	for _, f := range p.Cluster.Membership.FormerNodes(b, nil) {
 		if f.Successor.Fresh() && slices.Contains(hosts, f.Successor) {
-			refusals = lists.AppendNew(refusals, p.CompareHost(newhost.Succession{
+			refusals = lists.AppendNew(refusals, p.CheckReplacementHost(newhost.Succession{
 				Cluster:    p.Cluster.Declared.Cluster,
 				Old:        p.nodeAtBackupTime(b, f.Name, f.NodeID),
 				Host:       &f.Successor.Host,
@@ -40,9 +40,9 @@ func (p *Places) CompareSuccessors(
 	return refusals
 }
 
-// CompareHost compares a replacement host with the node that it replaces. It returns the differences that refuse the
+// CheckReplacementHost compares a replacement host with the node that it replaces. It returns the differences that refuse the
 // plan, and adds the others as hazards.
-func (p *Places) CompareHost(s newhost.Succession) (refusals []cluster.Unmet) {
+func (p *Places) CheckReplacementHost(s newhost.Succession) (refusals []cluster.Unmet) {
 	for _, d := range s.Differences() {
 		if !d.MayBeWanted {
 			refusals = append(refusals, cluster.Unmet{
@@ -64,11 +64,11 @@ func (p *Places) CompareHost(s newhost.Succession) (refusals []cluster.Unmet) {
 
 // fileOwnerMismatch returns why the files of d would belong to different users on the destination host, or nil if they
 // would not. A dump has no file owners.
-func (p *Places) fileOwnerMismatch(c *lineage.Candidate, d Restored) *newhost.Difference {
+func (p *Places) fileOwnerMismatch(c *lineage.Candidate, d RestoredSource) *newhost.Difference {
 	if d.IsDump() {
 		return nil
 	}
-	return newhost.OtherOwners(p.nodeAtBackupTime(p.Holder(c, d.Held.Earlier).Backup, d.Held.Node, d.Held.NodeID),
+	return newhost.CheckUserNamespaceRemap(p.nodeAtBackupTime(p.BackupHoldingPart(c, d.Source.Earlier).Backup, d.Source.Node, d.Source.NodeID),
 		&d.Node.Host)
 }
 
@@ -102,13 +102,13 @@ func (p *Places) nodeAtBackupTime(b *state.Backup, name, id string) state.Backup
 // recovery creates.
 type Target struct {
 	// Services are the swarm's services.
-	Services []state.Application
-	Known    bool         // Known is false if the services are unknown because the backup was not opened.
-	Nodes    []TargetNode // Nodes are the nodes that accept tasks.
-	Inactive []TargetNode // Inactive lists the drained and paused nodes.
-	// Arriving lists the hosts that get their data before they accept tasks, as when a host is replaced or in a move.
-	Arriving []*cluster.Node
-	Formers  []cluster.Former // Formers are the nodes from the time of the backup, each with the node that replaces it.
+	Services      []state.Application
+	ServicesKnown bool         // Known is false if the services are unknown because the backup was not opened.
+	Nodes         []TargetNode // Nodes are the nodes that accept tasks.
+	Inactive      []TargetNode // Inactive lists the drained and paused nodes.
+	// JoiningNodes lists the hosts that get their data before they accept tasks, as when a host is replaced or in a move.
+	JoiningNodes []*cluster.Node
+	FormerNodes  []cluster.FormerNode // Formers are the nodes from the time of the backup, each with the node that replaces it.
 	// successors lists the replaced nodes in the form that the plan stores.
 	successors []document.Successor
 	// Successions lists the same replacements as successors, with the new nodes' IDs and hostnames.
@@ -124,13 +124,13 @@ type TargetNode struct {
 	LabelsKnown bool
 }
 
-// NewID returns a placeholder for the ID that node n will get when it joins the swarm.
-func NewID(n *cluster.Node) string { return "(new ID of " + n.Declared.Name + ")" }
+// PlaceholderNodeID returns a placeholder for the ID that node n will get when it joins the swarm.
+func PlaceholderNodeID(n *cluster.Node) string { return "(new ID of " + n.Declared.Name + ")" }
 
 // LiveTarget returns the running swarm as the target for a restore from backup b.
 func (p *Places) LiveTarget(b *state.Backup) *Target {
 	swarm := p.Cluster.Observed.Swarm
-	d := &Target{Services: swarm.Applications, Known: true}
+	d := &Target{Services: swarm.Applications, ServicesKnown: true}
 	for _, n := range swarm.Nodes {
 		node := TargetNode{SwarmNode: n, Declared: p.Cluster.Membership.NodeByEntryID(n.ID), LabelsKnown: true}
 		if n.TakesTasks() {
@@ -149,11 +149,11 @@ func (p *Places) LiveTarget(b *state.Backup) *Target {
 	return d
 }
 
-// AddUnseen adds the nodes in a backup's Raft store that requeen can't observe: nodes that no declared node replaces,
+// AddUnobservedNodes adds the nodes in a backup's Raft store that requeen can't observe: nodes that no declared node replaces,
 // and workers that are declared without a connection. They may rejoin by themselves.
-func (d *Target) AddUnseen(store *state.Store) {
+func (d *Target) AddUnobservedNodes(store *state.Store) {
 	for _, id := range slices.Sorted(maps.Keys(store.Nodes)) {
-		isDeclared := slices.ContainsFunc(d.Formers, func(f cluster.Former) bool {
+		isDeclared := slices.ContainsFunc(d.FormerNodes, func(f cluster.FormerNode) bool {
 			return f.NodeID == id && !f.Successor.Declared.Connection.None
 		})
 		if !isDeclared {
@@ -166,7 +166,7 @@ func (d *Target) AddUnseen(store *state.Store) {
 
 // AddSuccessor records that the node with the given ID and hostname replaces the former node f, if either differs. The
 // former hostname is not mapped if a declared node has that hostname now.
-func (d *Target) AddSuccessor(st *state.State, f cluster.Former, id, hostname string) {
+func (d *Target) AddSuccessor(st *state.State, f cluster.FormerNode, id, hostname string) {
 	s := state.Succession{FormerID: f.NodeID, ID: id}
 	isInUse := slices.ContainsFunc(d.Nodes, func(n TargetNode) bool {
 		return n.Declared != nil && strings.EqualFold(n.Hostname, f.Hostname)
@@ -196,9 +196,9 @@ func (d *Target) keptConstraints(a *state.Application) []string {
 	})
 }
 
-// Takers returns the active nodes that satisfy the placement constraints of service a. Label constraints count as
+// EligibleNodes returns the active nodes that satisfy the placement constraints of service a. Label constraints count as
 // satisfied on a node whose labels are unknown.
-func (d *Target) Takers(a *state.Application) (list []TargetNode) {
+func (d *Target) EligibleNodes(a *state.Application) (list []TargetNode) {
 	return lists.Filter(d.Nodes, func(n TargetNode) bool { return len(d.unsatisfiedConstraints(a, n)) == 0 })
 }
 
@@ -212,20 +212,20 @@ func (d *Target) eligibleInactiveNodes(a *state.Application) []TargetNode {
 func (d *Target) unsatisfiedConstraints(a *state.Application, n TargetNode) []string {
 	return lists.Filter(d.keptConstraints(a), func(c string) bool {
 		isJudged := n.LabelsKnown || placement.Parse(c).Label() == ""
-		return isJudged && len(placement.Unfulfilled(&n.SwarmNode,
+		return isJudged && len(placement.UnsatisfiedConstraints(&n.SwarmNode,
 			placement.WithSuccessors([]string{c}, d.Successions))) > 0
 	})
 }
 
-// Uses reports whether service a mounts the volume or directory d.
-func Uses(a *state.Application, d *cluster.Source) bool {
+// ServiceMounts reports whether service a mounts the volume or directory d.
+func ServiceMounts(a *state.Application, d *cluster.Source) bool {
 	if d.Kind == schema.DataVolume {
-		return a.MountsVolume(d.Volume) || d.Replaces != nil && d.Replaces.Service == a.Name
+		return a.MountsVolume(d.Volume) || d.ReplacedAnonymousVolume != nil && d.ReplacedAnonymousVolume.Service == a.Name
 	}
 	// A panel or file manager that mounts an enclosing directory does not count, and keeps running.
-	if d.IsInner {
+	if d.IsInsideSharedDirectory {
 		return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
-			return state.SourceMatches(m.Directory(), d.Path) || state.Within(m.Directory(), d.Path) ||
+			return state.MountSourceMatches(m.Directory(), d.Path) || state.IsPathWithin(m.Directory(), d.Path) ||
 				m.HasSubpathIn(d.Path)
 		})
 	}
@@ -235,7 +235,7 @@ func Uses(a *state.Application, d *cluster.Source) bool {
 // servicesUsingDestination returns the services of the running swarm that may be using the destination of d: those that
 // mount it and have a task on its node, or no task anywhere. Jobs and completed services are left out, because stopping
 // and starting them would run them again.
-func (p *Places) servicesUsingDestination(d Restored) (names []string) {
+func (p *Places) servicesUsingDestination(d RestoredSource) (names []string) {
 	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return nil
 	}
@@ -243,23 +243,23 @@ func (p *Places) servicesUsingDestination(d Restored) (names []string) {
 	// Without the host's storage, only the specs are checked. The restore step refuses a target that is still in use.
 	storage := d.Node.Host.Storage
 	if storage != nil {
-		if v := storage.Volume(d.Place.Volume); v != nil {
+		if v := storage.Volume(d.Destination.Volume); v != nil {
 			device = v.Device
 		}
 	}
-	isShared := d.Held.Shared || state.ObservedShareServer(storage, d.Place.Path) != ""
+	isShared := d.Source.Shared || state.ObservedShareServer(storage, d.Destination.Path) != ""
 	for i := range p.Cluster.Observed.Swarm.Applications {
 		a := &p.Cluster.Observed.Swarm.Applications[i]
 		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
-		mayBeHere := isShared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.IsAdrift(a)
+		mayBeHere := isShared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.HasNoRunningTask(a)
 		// The spec may only name a volume that binds a directory, so the containers' mounts are checked too.
 		hasBoundVolume := slices.ContainsFunc(state.ObservedContainers(storage), func(c state.LocalContainer) bool {
 			if c.Service != a.Name || !c.Running {
 				return false
 			}
-			return anyMountUses(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Place)
+			return anyMountUses(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Destination)
 		})
-		isUser := Uses(a, &d.Place) || device != "" && a.UsesPath(device) || hasBoundVolume
+		isUser := ServiceMounts(a, &d.Destination) || device != "" && a.UsesPath(device) || hasBoundVolume
 		if !isUser || !mayBeHere {
 			continue
 		}
@@ -270,20 +270,20 @@ func (p *Places) servicesUsingDestination(d Restored) (names []string) {
 	return names
 }
 
-// IsAdrift reports whether a is a replicated service without a running task on a live node, so that its next task may
+// HasNoRunningTask reports whether a is a replicated service without a running task on a live node, so that its next task may
 // start on any node.
-func (p *Places) IsAdrift(a *state.Application) bool {
+func (p *Places) HasNoRunningTask(a *state.Application) bool {
 	return a.Mode == state.ModeReplicated && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
 		n := p.Cluster.Membership.EntryByID(t.NodeID)
 		return t.Running && n != nil && !n.Down()
 	})
 }
 
-// WorkedWith reports whether service a was using the copy held at the time of the backup. The service must mount d, and
+// UsedCopyAtBackup reports whether service a was using the copy held at the time of the backup. The service must mount d, and
 // have had a task on the copy's node, unless the copy is on a network share or the service was misplaced on another
 // node.
-func WorkedWith(a *state.Application, d *cluster.Source, held state.BackupData) bool {
-	if !Uses(a, d) || held.IsLeftBehind {
+func UsedCopyAtBackup(a *state.Application, d *cluster.Source, held state.BackupData) bool {
+	if !ServiceMounts(a, d) || held.IsLeftBehind {
 		return false
 	}
 	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
@@ -291,33 +291,33 @@ func WorkedWith(a *state.Application, d *cluster.Source, held state.BackupData) 
 	})
 }
 
-// AdaptStep adds the step that adapts service specs to the target swarm, if any needs it. The step points constraints
+// AddAdaptServicesStep adds the step that adapts service specs to the target swarm, if any needs it. The step points constraints
 // to the successors of lost nodes, switches to the loaded images, replaces anonymous volumes with named ones, and
 // removes constraints that no node satisfies. only lists the services that may be changed, or is nil for all.
-func (p *Planner) AdaptStep(r Restore, only []string) {
-	work := document.Adaptation{Successors: r.To.successors}
+func (p *Planner) AddAdaptServicesStep(r Restore, only []string) {
+	work := document.Adaptation{Successors: r.Target.successors}
 	for _, load := range r.Images {
-		if reference := load.Held.Image.Reference; state.IsPinned(reference) && !slices.Contains(work.Images, reference) {
+		if reference := load.Source.Image.Reference; state.IsPinnedImage(reference) && !slices.Contains(work.Images, reference) {
 			work.Images = append(work.Images, reference)
 		}
 	}
 	var hazards []document.Hazard
-	for _, d := range r.List {
-		v := d.Place.Replaces
+	for _, d := range r.Sources {
+		v := d.Destination.ReplacedAnonymousVolume
 		if v == nil || slices.Contains(work.Volumes, *v) {
 			continue
 		}
-		if a := state.FindApplication(r.To.Services, v.Service); !r.To.Known || a != nil && !a.MountsVolume(v.Named()) {
-			h := VolumeHazard(*v)
-			if d.Held.Lasting != nil && d.Held.Lasting.Files == 0 && len(d.Held.Databases) == 0 {
+		if a := state.FindApplication(r.Target.Services, v.Service); !r.Target.ServicesKnown || a != nil && !a.MountsVolume(v.Named()) {
+			h := NamedVolumeHazard(*v)
+			if d.Source.Lasting != nil && d.Source.Lasting.Files == 0 && len(d.Source.Databases) == 0 {
 				h.Remedy, h.Task = "No action is needed: the volume holds only logs and caches.", document.Task{}
 			}
 			work.Volumes = append(work.Volumes, *v)
 			hazards = append(hazards, h)
 		}
 	}
-	for i := range r.To.Services {
-		a := &r.To.Services[i]
+	for i := range r.Target.Services {
+		a := &r.Target.Services[i]
 		if r.wouldRerunCompletedService(a) {
 			continue
 		}
@@ -337,13 +337,13 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 		if image := p.Plan.ImageOf(a.Name); image.Pin != "" {
 			hazards = append(hazards, pinnedImageHazard(image))
 		}
-		if text := Adaptation(a, r.To, work.Images); text != "" {
+		if text := DescribeAdaptation(a, r.Target, work.Images); text != "" {
 			h := document.Hazard{
 				Code:   diag.ServiceAdapted,
 				Text:   words.Sentence(text),
 				Remedy: diag.Remedy(diag.ServiceAdapted),
 			}
-			if changesConstraints := Adaptation(a, r.To, nil) != ""; changesConstraints {
+			if changesConstraints := DescribeAdaptation(a, r.Target, nil) != ""; changesConstraints {
 				h = h.AsTask(document.TaskRequired)
 			}
 			hazards = append(hazards, h)
@@ -351,7 +351,7 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	}
 	reason := strings.Join(lists.Map(hazards, func(h document.Hazard) string { return h.Text }), " ")
 	switch {
-	case !r.To.Known && len(work.Successors)+len(work.Images) > 0:
+	case !r.Target.ServicesKnown && len(work.Successors)+len(work.Images) > 0:
 		reason = strings.TrimSpace("Points placement constraints that name a replaced host to its successor, " +
 			"and services whose image digest is lost to the loaded image. " + reason)
 	case len(hazards) == 0:
@@ -359,7 +359,7 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	default:
 		reason = "Changes the services that can't run unchanged. " + reason
 	}
-	id := p.Step(r.Through, document.Adapt, document.Safe, ReleaseTimeout,
+	id := p.AddRestoreStep(r.Manager, document.Adapt, document.Safe, ResumeTimeout,
 		document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: only}, "%s", reason)
 	p.Plan.Steps[id-1].Adapt = &work
 	for _, h := range hazards {
@@ -368,23 +368,25 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	}
 }
 
-// AdaptOnly is like AdaptStep, but changes only the services that mayChange accepts, and those whose anonymous volume
+// AddAdaptStepForSome is like AddAdaptServicesStep, but changes only the services that mayChange accepts, and those whose anonymous volume
 // is replaced with a named one.
-func (p *Planner) AdaptOnly(r Restore, mayChange func(state.Application) bool) {
-	images := lists.Map(r.Images, func(load ImageLoad) string { return load.Held.Image.Reference })
+func (p *Planner) AddAdaptStepForSome(r Restore, mayChange func(state.Application) bool) {
+	images := lists.Map(r.Images, func(load ImageLoad) string { return load.Source.Image.Reference })
 	changes := func(a state.Application) bool {
-		getsVolume := func(d Restored) bool { return d.Place.Replaces != nil && d.Place.Replaces.Service == a.Name }
-		getsOtherSpec := Adaptation(&a, r.To, lists.Filter(images, state.IsPinned)) != "" ||
+		getsVolume := func(d RestoredSource) bool {
+			return d.Destination.ReplacedAnonymousVolume != nil && d.Destination.ReplacedAnonymousVolume.Service == a.Name
+		}
+		getsOtherSpec := DescribeAdaptation(&a, r.Target, lists.Filter(images, state.IsPinnedImage)) != "" ||
 			p.Plan.ImageOf(a.Name).Pin != ""
-		return slices.ContainsFunc(r.List, getsVolume) || getsOtherSpec && mayChange(a)
+		return slices.ContainsFunc(r.Sources, getsVolume) || getsOtherSpec && mayChange(a)
 	}
-	if r = r.withServices(changes); len(r.To.Services) > 0 {
-		p.AdaptStep(r, lists.Map(r.To.Services, func(a state.Application) string { return a.Name }))
+	if r = r.withServices(changes); len(r.Target.Services) > 0 {
+		p.AddAdaptServicesStep(r, lists.Map(r.Target.Services, func(a state.Application) string { return a.Name }))
 	}
 }
 
-// VolumeHazard returns the hazard that a service gets a named volume in place of the anonymous volume v.
-func VolumeHazard(v state.ServiceVolume) document.Hazard {
+// NamedVolumeHazard returns the hazard that a service gets a named volume in place of the anonymous volume v.
+func NamedVolumeHazard(v state.ServiceVolume) document.Hazard {
 	return document.Hazard{
 		Code: diag.ServiceAdapted,
 		Text: fmt.Sprintf("Service %s gets the volume %s at %s, because its next task would start with an empty "+
@@ -405,8 +407,8 @@ func (r Restore) wouldRerunCompletedService(a *state.Application) bool {
 // DropUnfulfilledConstraints decides which unsatisfiable placement constraints the restore removes, and records them in
 // r.To. It must be called before the nodes that load the services' images are chosen.
 func (p *Planner) DropUnfulfilledConstraints(r Restore) {
-	for i := range r.To.Services {
-		if a := &r.To.Services[i]; !r.wouldRerunCompletedService(a) {
+	for i := range r.Target.Services {
+		if a := &r.Target.Services[i]; !r.wouldRerunCompletedService(a) {
 			p.dropConstraints(r, a)
 		}
 	}
@@ -421,18 +423,18 @@ func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 	case Recovery:
 		ran = r.wasRunningAtBackup(a)
 	case Continuation:
-		ran = p.Cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.Withheld, a.Name))
+		ran = p.Cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.ServicesKeptStopped, a.Name))
 	}
-	if !ran || len(r.To.Takers(a))+len(r.To.eligibleInactiveNodes(a)) > 0 {
-		return r.To.droppedConstraints[a.Name]
+	if !ran || len(r.Target.EligibleNodes(a))+len(r.Target.eligibleInactiveNodes(a)) > 0 {
+		return r.Target.droppedConstraints[a.Name]
 	}
-	if slices.ContainsFunc(p.Cluster.Membership.Nodes, r.To.isMissingActiveNode) {
-		return r.To.droppedConstraints[a.Name]
+	if slices.ContainsFunc(p.Cluster.Membership.Nodes, r.Target.isMissingActiveNode) {
+		return r.Target.droppedConstraints[a.Name]
 	}
-	nodes := lists.Filter(r.To.Nodes, func(n TargetNode) bool { return n.Declared != nil })
+	nodes := lists.Filter(r.Target.Nodes, func(n TargetNode) bool { return n.Declared != nil })
 	withData := lists.Filter(nodes, func(n TargetNode) bool {
-		return slices.ContainsFunc(r.List, func(d Restored) bool {
-			return d.Node == n.Declared && !d.Held.Shared && Uses(a, &d.Place)
+		return slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
+			return d.Node == n.Declared && !d.Source.Shared && ServiceMounts(a, &d.Destination)
 		})
 	})
 	if len(withData) > 0 {
@@ -442,13 +444,13 @@ func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 		return nil
 	}
 	nearest := slices.MinFunc(nodes, func(x, y TargetNode) int {
-		return len(r.To.unsatisfiedConstraints(a, x)) - len(r.To.unsatisfiedConstraints(a, y))
+		return len(r.Target.unsatisfiedConstraints(a, x)) - len(r.Target.unsatisfiedConstraints(a, y))
 	})
-	if r.To.droppedConstraints == nil {
-		r.To.droppedConstraints = map[string][]string{}
+	if r.Target.droppedConstraints == nil {
+		r.Target.droppedConstraints = map[string][]string{}
 	}
-	r.To.droppedConstraints[a.Name] = r.To.unsatisfiedConstraints(a, nearest)
-	return r.To.droppedConstraints[a.Name]
+	r.Target.droppedConstraints[a.Name] = r.Target.unsatisfiedConstraints(a, nearest)
+	return r.Target.droppedConstraints[a.Name]
 }
 
 // isMissingActiveNode reports whether n is declared to accept tasks, but is not among the target's active nodes. Such a
@@ -458,9 +460,9 @@ func (d *Target) isMissingActiveNode(n *cluster.Node) bool {
 	return takesTasks && !slices.ContainsFunc(d.Nodes, func(o TargetNode) bool { return o.Declared == n })
 }
 
-// Adaptation returns a sentence on how the restore changes the constraints and the image of service a, or "" if it
+// DescribeAdaptation returns a sentence on how the restore changes the constraints and the image of service a, or "" if it
 // changes neither. images lists the references with a digest that are loaded from the backup.
-func Adaptation(a *state.Application, to *Target, images []string) string {
+func DescribeAdaptation(a *state.Application, to *Target, images []string) string {
 	var changes []string
 	own := to.keptConstraints(a)
 	for i, c := range to.adaptedConstraints(a) {
@@ -470,7 +472,7 @@ func Adaptation(a *state.Application, to *Target, images []string) string {
 	}
 	if slices.Contains(images, a.Image) {
 		changes = append(changes,
-			fmt.Sprintf("the image %s, because an image loses its digest when it is loaded", state.LocalTag(a.Image)))
+			fmt.Sprintf("the image %s, because an image loses its digest when it is loaded", state.LoadedImageTag(a.Image)))
 	}
 	if len(changes) == 0 {
 		return ""

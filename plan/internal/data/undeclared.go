@@ -5,13 +5,13 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Undeclared returns a refusal for the requested sources that are missing from backup b, or for which the configuration
+// RefuseUnplaceableSources returns a refusal for the requested sources that are missing from backup b, or for which the configuration
 // declares no location. It returns nil if there are none. The check needs no running swarm, and repairing the swarm
 // does not change its result.
-func (p *Places) Undeclared(b *state.Backup) *cluster.Unmet {
+func (p *Places) RefuseUnplaceableSources(b *state.Backup) *cluster.Unmet {
 	var refusals []dataRefusal
 	for _, held := range b.Data {
-		isNeeded := p.WantsPart(held.ID()) && !p.IsRedundant(b, held, p.WantsPart) && !p.IsNeedless(held)
+		isNeeded := p.WantsPart(held.ID()) && !p.IsRedundantSource(b, held, p.WantsPart) && !p.IsEmptyAnonymousVolume(held)
 		if !isNeeded || held.Kind == state.DataImage {
 			continue
 		}

@@ -11,18 +11,18 @@ import (
 
 // walRefusals returns a refusal for each PostgreSQL WAL directory that is requested without its data directory. The
 // server would keep its current data files, and lose the WAL that they need.
-func (p *Places) walRefusals(b *state.Backup, list []Restored, wanted func(id string) bool) (refusals []dataRefusal) {
+func (p *Places) walRefusals(b *state.Backup, list []RestoredSource, wanted func(id string) bool) (refusals []dataRefusal) {
 	for _, d := range list {
-		id := d.Held.ID()
+		id := d.Source.ID()
 		isRequested := p.WantsPart(id) || slices.Contains(p.In.Only, selection.PartMissing)
-		if _, into := state.SplitRenamed(id); into != "" || !isRequested {
+		if _, into := state.SplitRenamedSource(id); into != "" || !isRequested {
 			continue
 		}
-		for _, owner := range d.Held.WALOf {
+		for _, owner := range d.Source.WALOf {
 			if isRestoredToo := p.WantsPart(owner) || wanted(owner); isRestoredToo || !b.Holds(owner) {
 				continue
 			}
-			refusals = append(refusals, dataRefusal{id: id, code: diag.DataUnfit, node: d.Place.Node,
+			refusals = append(refusals, dataRefusal{id: id, code: diag.DataUnfit, node: d.Destination.Node,
 				reason: fmt.Sprintf("%s holds the WAL of the PostgreSQL in %s, which would not start "+
 					"if only its WAL directory were restored", id, owner),
 				remedy: "Restore " + owner + " in the same plan."})

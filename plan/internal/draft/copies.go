@@ -10,12 +10,12 @@ import (
 	"github.com/requeen/requeen/plan/internal/selection"
 )
 
-// IsSelectable reports whether a selector of -only may resolve to a source of a backup. Every kind of selector follows
+// IsSourceSelectable reports whether a selector of -only may resolve to a source of a backup. Every kind of selector follows
 // the same rule: a copy that was read on another node than the one that holds the service's current data (the data
 // home) is restored only if the user has typed its full name, either for this plan or for the interrupted restore that
 // the plan continues. Such a copy replaces the data home's copy in the plan if both would be restored to the same
 // place.
-func (p *Draft) IsSelectable(b *state.Backup, source state.BackupData) bool {
+func (p *Draft) IsSourceSelectable(b *state.Backup, source state.BackupData) bool {
 	if p.Cluster.Homes.IsOldCopy(b, source) || p.isReplacedByNamedCopy(b, source) {
 		isFullName := func(part string) bool { return part == source.ID() || selection.StoredName(part) == source.ID() }
 		return slices.ContainsFunc(p.unexpandedOnly, isFullName) ||
@@ -40,12 +40,12 @@ func (p *Draft) isReplacedByNamedCopy(b *state.Backup, home state.BackupData) bo
 	})
 }
 
-// Selectable returns b, or a copy of b without the sources that IsSelectable rejects.
-func (p *Draft) Selectable(b *state.Backup) *state.Backup {
-	if !slices.ContainsFunc(b.Data, func(held state.BackupData) bool { return !p.IsSelectable(b, held) }) {
+// WithSelectableSources returns b, or a copy of b without the sources that IsSourceSelectable rejects.
+func (p *Draft) WithSelectableSources(b *state.Backup) *state.Backup {
+	if !slices.ContainsFunc(b.Data, func(held state.BackupData) bool { return !p.IsSourceSelectable(b, held) }) {
 		return b
 	}
 	narrowed := *b
-	narrowed.Data = lists.Filter(b.Data, func(held state.BackupData) bool { return p.IsSelectable(b, held) })
+	narrowed.Data = lists.Filter(b.Data, func(held state.BackupData) bool { return p.IsSourceSelectable(b, held) })
 	return &narrowed
 }

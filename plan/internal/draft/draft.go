@@ -23,17 +23,17 @@ import (
 
 // Draft is a plan under construction, together with the input and the cluster model that it is built from.
 type Draft struct {
-	In      Input
-	Cluster *cluster.Cluster
-	Plan    *document.Plan
-	Sim     *simulation.Simulation // Sim simulates the cluster's membership after the steps that have been added so far.
-	Was     document.Margin        // Was is the quorum margin before the first step.
-	// Needs holds the status of each backup block. It is nil if the plan does not consider backups.
-	Needs []*cluster.Need
-	Busy  []string // Busy lists the nodes on which another requeen run is active.
-	Err   error    // Err is the first invariant violation that the simulation found in a step.
-	// World is the forecast of the swarm after the steps. It is nil unless the plan has a forecast.
-	World *forecast.World
+	In            Input
+	Cluster       *cluster.Cluster
+	Plan          *document.Plan
+	Sim           *simulation.Simulation // Sim simulates the cluster's membership after the steps that have been added so far.
+	InitialMargin document.Margin        // Was is the quorum margin before the first step.
+	// BackupNeeds holds the status of each backup block. It is nil if the plan does not consider backups.
+	BackupNeeds []*cluster.Need
+	BusyNodes   []string // Busy lists the nodes on which another requeen run is active.
+	Err         error    // Err is the first invariant violation that the simulation found in a step.
+	// ForecastWorld is the forecast of the swarm after the steps. It is nil unless the plan has a forecast.
+	ForecastWorld *forecast.World
 
 	findings []health.Finding // findings caches the result of Findings.
 	// unexpandedOnly is In.Only as the user typed it, before its selectors were expanded to sources.
@@ -51,7 +51,7 @@ func New(in Input) *Draft {
 		p.Cluster = cluster.JoinAs(in.Config, in.State, id)
 	}
 	p.Sim = simulation.Begin(p.Cluster)
-	p.Was = p.Sim.Margin()
+	p.InitialMargin = p.Sim.Margin()
 	p.Plan = &document.Plan{
 		FormatVersion: document.FormatVersion, ToolVersion: in.ToolVersion,
 		Cluster: in.Config.Cluster.Name, SwarmID: p.Cluster.Membership.Identity.ID, ConfigSHA256: in.Config.SHA256,
@@ -64,39 +64,39 @@ func New(in Input) *Draft {
 	return p
 }
 
-// IsBusy reports whether another requeen run is active on any host.
-func (p *Draft) IsBusy() bool { return len(p.Busy) > 0 }
+// IsAnotherRunActive reports whether another requeen run is active on any host.
+func (p *Draft) IsAnotherRunActive() bool { return len(p.BusyNodes) > 0 }
 
 // WantsPart reports whether -only and -exclude select a part of a backup. Without -only, every part that is not
 // excluded is selected.
 func (p *Draft) WantsPart(part string) bool {
-	return (len(p.In.Only) == 0 || state.NamedBy(p.In.Only, part)) && !state.NamedBy(p.In.Exclude, part)
+	return (len(p.In.Only) == 0 || state.AnyPatternMatches(p.In.Only, part)) && !state.AnyPatternMatches(p.In.Exclude, part)
 }
 
-// NamesPart reports whether -only explicitly selects a part of a backup, and -exclude does not exclude that part.
-func (p *Draft) NamesPart(part string) bool { return len(p.In.Only) > 0 && p.WantsPart(part) }
+// WantsPartExplicitly reports whether -only explicitly selects a part of a backup, and -exclude does not exclude that part.
+func (p *Draft) WantsPartExplicitly(part string) bool { return len(p.In.Only) > 0 && p.WantsPart(part) }
 
 // WantsApplication reports whether -only names an application, and -exclude does not.
 func (p *Draft) WantsApplication(name string) bool {
-	return name != "" && p.NamesPart(selection.ApplicationPrefix+name)
+	return name != "" && p.WantsPartExplicitly(selection.ApplicationPrefix+name)
 }
 
-// RollsBack reports whether the plan is a rollback, which is the case if -only names an application.
-func (p *Draft) RollsBack() bool { return slices.ContainsFunc(p.In.Only, selection.IsApplication) }
+// IsRollback reports whether the plan is a rollback, which is the case if -only names an application.
+func (p *Draft) IsRollback() bool { return slices.ContainsFunc(p.In.Only, selection.IsApplication) }
 
-// Wanted returns the status of the backup blocks that the plan covers: all of them, or only those that -target names.
-func (p *Draft) Wanted() []*cluster.Need {
-	return lists.Filter(p.Needs, func(n *cluster.Need) bool {
-		return !p.Partial() || slices.Contains(p.In.Targets, TargetBackup+n.Block.Name)
+// TargetedBackupNeeds returns the status of the backup blocks that the plan covers: all of them, or only those that -target names.
+func (p *Draft) TargetedBackupNeeds() []*cluster.Need {
+	return lists.Filter(p.BackupNeeds, func(n *cluster.Need) bool {
+		return !p.HasTargets() || slices.Contains(p.In.Targets, TargetBackup+n.Block.Name)
 	})
 }
 
 // Seconds returns d in whole seconds, rounded towards zero.
 func Seconds(d time.Duration) int { return int(d / time.Second) }
 
-// CannotSign returns the reason why this machine can't sign backups for a repository that has a verify_key. It returns
+// SigningProblem returns the reason why this machine can't sign backups for a repository that has a verify_key. It returns
 // "" if the private key is usable, or if the repository needs no signatures.
-func (p *Draft) CannotSign(repository string) string {
+func (p *Draft) SigningProblem(repository string) string {
 	r := p.Cluster.Declared.Repository(repository)
 	switch {
 	case r == nil || !r.Signs():
@@ -107,20 +107,20 @@ func (p *Draft) CannotSign(repository string) string {
 	return p.In.Here.CannotSign[repository]
 }
 
-// Mended reports whether the swarm was unavailable when it was observed, and the steps so far restore its quorum.
-func (p *Draft) Mended() bool {
+// StepsRestoreQuorum reports whether the swarm was unavailable when it was observed, and the steps so far restore its quorum.
+func (p *Draft) StepsRestoreQuorum() bool {
 	return len(p.Plan.Steps) > 0 && p.Cluster.Observed.Swarm == nil && p.Cluster.Quorum.Tally().Spare() >= 0
 }
 
-// UpToRun reports whether another run holds the cluster's lock, and if so records goal as unmet. The unfinished work of
+// DeferToActiveRun reports whether another run holds the cluster's lock, and if so records goal as unmet. The unfinished work of
 // an active run looks like the remains of an interrupted one, so this plan must leave the goal to that run. A backup
 // run does not bring a manager back.
-func (p *Draft) UpToRun(goal cluster.Goal) bool {
+func (p *Draft) DeferToActiveRun(goal cluster.Goal) bool {
 	l := cluster.ActiveLock(p.Cluster.Observed)
 	if l == nil {
 		return false
 	}
-	p.Unmet(cluster.Unmet{
+	p.AddUnmetGoal(cluster.Unmet{
 		Code:  diag.RunInProgress,
 		About: goal,
 		Reason: fmt.Sprintf("Another run (%s) has been active on the cluster since %s, and may be about to "+
@@ -130,23 +130,23 @@ func (p *Draft) UpToRun(goal cluster.Goal) bool {
 	return true
 }
 
-// Unmet records in the plan that a goal can't be reached.
-func (p *Draft) Unmet(u cluster.Unmet) { p.Plan.Unmet = append(p.Plan.Unmet, u.Worded()) }
+// AddUnmetGoal records in the plan that a goal can't be reached.
+func (p *Draft) AddUnmetGoal(u cluster.Unmet) { p.Plan.Unmet = append(p.Plan.Unmet, u.Worded()) }
 
-// UnmetNeed records in the plan that a backup can't be made, and marks the status of its block as unmet.
-func (p *Draft) UnmetNeed(n *cluster.Need, u cluster.Unmet) {
+// AddUnmetBackup records in the plan that a backup can't be made, and marks the status of its block as unmet.
+func (p *Draft) AddUnmetBackup(n *cluster.Need, u cluster.Unmet) {
 	n.Unmet = true
-	p.Unmet(u)
+	p.AddUnmetGoal(u)
 }
 
-// Add appends a step that runs on the declared node n, and returns the step's ID.
-func (p *Draft) Add(n *cluster.Node, s document.Step) int {
+// AddNodeStep appends a step that runs on the declared node n, and returns the step's ID.
+func (p *Draft) AddNodeStep(n *cluster.Node, s document.Step) int {
 	s.Node, s.NodeID = n.Declared.Name, cmp.Or(n.NodeID(), n.State.NodeID)
-	return p.Append(s)
+	return p.AppendStep(s)
 }
 
-// Append numbers a step, simulates it to find the quorum margin, adds it to the plan, and returns its ID.
-func (p *Draft) Append(s document.Step) int {
+// AppendStep numbers a step, simulates it to find the quorum margin, adds it to the plan, and returns its ID.
+func (p *Draft) AppendStep(s document.Step) int {
 	s.ID = len(p.Plan.Steps) + 1
 	s.Reason = diag.Hide(s.Reason) // A command in the reason may contain a key.
 	if err := p.Sim.Step(s); err != nil && p.Err == nil {
@@ -157,38 +157,42 @@ func (p *Draft) Append(s document.Step) int {
 	return s.ID
 }
 
-// Hazard adds a warning with the default remedy of its code to the plan. step is 0 and node is "" if the warning is not
+// AddHazard adds a warning with the default remedy of its code to the plan. step is 0 and node is "" if the warning is not
 // about a particular step or node.
-func (p *Draft) Hazard(code string, step int, node, format string, args ...any) {
+func (p *Draft) AddHazard(code string, step int, node, format string, args ...any) {
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: code, Step: step, Node: node,
 		Text: words.Sentence(fmt.Sprintf(format, args...)), Remedy: diag.Remedy(code)})
 }
 
-// IsMissing reports whether a secret is set in the configuration, but its value is not available on this machine.
-func IsMissing(s schema.Secret) bool { return s.Set() && !s.Known() }
+// IsSecretUnavailable reports whether a secret is set in the configuration, but its value is not available on this machine.
+func IsSecretUnavailable(s schema.Secret) bool { return s.Set() && !s.Known() }
 
-// GoalLeader returns the goal that the declared swarm has a leader.
-func (p *Draft) GoalLeader() cluster.Goal { return GoalLeader(p.Cluster.Declared) }
+// LeaderGoal returns the goal that the declared swarm has a leader.
+func (p *Draft) LeaderGoal() cluster.Goal { return LeaderGoal(p.Cluster.Declared) }
 
-// GoalLeader returns the goal that the swarm declared in cfg has a leader.
-func GoalLeader(cfg *schema.Config) cluster.Goal {
+// LeaderGoal returns the goal that the swarm declared in cfg has a leader.
+func LeaderGoal(cfg *schema.Config) cluster.Goal {
 	return cluster.Goal{Aspect: cluster.Led, Subject: cfg.Cluster.Name}
 }
 
-// Shapes reports whether any step so far changes the cluster's shape, such as its members or their roles.
-func (p *Draft) Shapes() bool { return slices.ContainsFunc(p.Plan.Steps, document.Step.Shapes) }
+// ChangesClusterShape reports whether any step so far changes the cluster's shape, such as its members or their roles.
+func (p *Draft) ChangesClusterShape() bool {
+	return slices.ContainsFunc(p.Plan.Steps, document.Step.Shapes)
+}
 
-// GoalBack returns the goal that a declared node is a working member of the swarm again.
-func GoalBack(name string) cluster.Goal { return cluster.Goal{Aspect: cluster.Back, Subject: name} }
+// NodeRejoinedGoal returns the goal that a declared node is a working member of the swarm again.
+func NodeRejoinedGoal(name string) cluster.Goal {
+	return cluster.Goal{Aspect: cluster.Back, Subject: name}
+}
 
-// CodesOf returns the distinct RQ codes of a list of unmet goals.
-func CodesOf(list []cluster.Unmet) []string {
+// DistinctCodes returns the distinct RQ codes of a list of unmet goals.
+func DistinctCodes(list []cluster.Unmet) []string {
 	return lists.AppendNew(nil, lists.Map(list, func(u cluster.Unmet) string { return u.Code })...)
 }
 
-// Verb returns the verb phrase that precedes a step's node names in a summary. A safe RemoveNode step only removes the
+// StepVerb returns the verb phrase that precedes a step's node names in a summary. A safe RemoveNode step only removes the
 // stale entry of a node that has rejoined, so its phrase must not suggest that the node is removed.
-func Verb(s document.Step) string {
+func StepVerb(s document.Step) string {
 	if s.Kind == document.RemoveNode && s.Risk == document.Safe {
 		return "remove the old entry of"
 	}
@@ -198,12 +202,12 @@ func Verb(s document.Step) string {
 	return s.Kind.Word()
 }
 
-// Partial reports whether -target limits the plan to some nodes or backups.
-func (p *Draft) Partial() bool { return len(p.In.Targets) > 0 }
+// HasTargets reports whether -target limits the plan to some nodes or backups.
+func (p *Draft) HasTargets() bool { return len(p.In.Targets) > 0 }
 
 // WantsNode reports whether the plan covers the declared state of a node, given -target. The name "" stands for the
 // swarm as a whole, which no target can name. The remains of an interrupted run on a host are cleaned up regardless of
 // the targets, because they belong to nothing that could be planned later.
 func (p *Draft) WantsNode(name string) bool {
-	return !p.Partial() || name != "" && slices.Contains(p.In.Targets, name)
+	return !p.HasTargets() || name != "" && slices.Contains(p.In.Targets, name)
 }

@@ -17,8 +17,8 @@ func (p *Draft) StopFirstNotice(service string, startsFirst bool) string {
 		" This interrupts the service, and docker service rollback can't undo the update afterwards."
 }
 
-// StartsFirst reports whether a live service has the update order start-first.
-func (p *Draft) StartsFirst(service string) bool {
+// HasStartFirstOrder reports whether a live service has the update order start-first.
+func (p *Draft) HasStartFirstOrder(service string) bool {
 	a := p.Cluster.Workloads.Application(service)
 	return a != nil && a.StartsFirst
 }

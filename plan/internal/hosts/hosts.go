@@ -41,19 +41,19 @@ type Checks struct {
 func NewChecks(d *draft.Draft, finder *latest.Finder) *Checks { return &Checks{d, finder} }
 
 // CanJoin reports whether a node's host can join the swarm without any change to the host.
-func (p *Checks) CanJoin(n *cluster.Node) bool { return Unjoinable(p.Cluster.Membership, n) == nil }
+func (p *Checks) CanJoin(n *cluster.Node) bool { return CheckJoinable(p.Cluster.Membership, n) == nil }
 
-// HelperLack returns an unmet goal if no requeen binary is available for a node's platform. It returns nil if one is
+// CheckHelperAvailable returns an unmet goal if no requeen binary is available for a node's platform. It returns nil if one is
 // available, or if the platform is not known.
-func (p *Checks) HelperLack(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
+func (p *Checks) CheckHelperAvailable(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 	if !p.IsKnownToLackHelper(n) {
 		return nil
 	}
-	return new(p.HelperUnmet(goal, n))
+	return new(p.MissingHelperGoal(goal, n))
 }
 
-// UnlockReason returns the description of a step that unlocks the named manager, including where the key comes from.
-func (p *Checks) UnlockReason(name string) string {
+// UnlockStepReason returns the description of a step that unlocks the named manager, including where the key comes from.
+func (p *Checks) UnlockStepReason(name string) string {
 	from := "cluster.unlock_key"
 	if p.Cluster.Observed.Swarm != nil && p.Cluster.Observed.Swarm.UnlockKeyKnown {
 		from = "a running manager"
@@ -62,11 +62,11 @@ func (p *Checks) UnlockReason(name string) string {
 		name, from)
 }
 
-// NoRoom returns an obstacle if a manager's host has too little free disk space, and the zero value otherwise.
-func NoRoom(v *cluster.Voter) cluster.Obstacle { return v.Node.LacksRoom() }
+// FreeSpaceObstacle returns an obstacle if a manager's host has too little free disk space, and the zero value otherwise.
+func FreeSpaceObstacle(v *cluster.Voter) cluster.Obstacle { return v.Node.LacksRoom() }
 
-// NoClock returns an obstacle if a manager's clock differs too much from this machine's, and the zero value otherwise.
-func NoClock(v *cluster.Voter) cluster.Obstacle {
+// ClockSkewObstacle returns an obstacle if a manager's clock differs too much from this machine's, and the zero value otherwise.
+func ClockSkewObstacle(v *cluster.Voter) cluster.Obstacle {
 	skew := v.Node.Host.ClockSkew
 	switch {
 	case skew > cluster.MaxSkew:
@@ -83,9 +83,9 @@ func NoClock(v *cluster.Voter) cluster.Obstacle {
 	return cluster.Obstacle{}
 }
 
-// NoSwarmMode returns an obstacle if a manager's engine has live-restore enabled, which is incompatible with swarm
+// LiveRestoreObstacle returns an obstacle if a manager's engine has live-restore enabled, which is incompatible with swarm
 // mode. It returns the zero value otherwise.
-func NoSwarmMode(v *cluster.Voter) cluster.Obstacle {
+func LiveRestoreObstacle(v *cluster.Voter) cluster.Obstacle {
 	if v.Node.Host.HasLiveRestore() {
 		return cluster.Obstacle{
 			Code: diag.LiveRestore,
@@ -95,30 +95,30 @@ func NoSwarmMode(v *cluster.Voter) cluster.Obstacle {
 	return cluster.Obstacle{}
 }
 
-// NoKey returns the unmet goal for a manager that could not be unlocked, because the swarm's unlock key is not known.
-func (p *Checks) NoKey(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
+// MissingUnlockKeyGoal returns the unmet goal for a manager that could not be unlocked, because the swarm's unlock key is not known.
+func (p *Checks) MissingUnlockKeyGoal(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 	return &cluster.Unmet{
 		Code:  diag.NoUnlockKey,
 		About: goal,
 		Node:  n.Declared.Name,
 		Reason: fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager can "+
 			"provide it, and cluster.unlock_key is %s. Without the key, %s can't be unlocked after Docker restarts.",
-			KeyWord(p.Cluster.Declared.Cluster.UnlockKey), n.Declared.Name),
+			DescribeUnavailableKey(p.Cluster.Declared.Cluster.UnlockKey), n.Declared.Name),
 		Remedy: diag.Remedy(diag.NoUnlockKey) + p.escrowedKeyAdvice(),
 	}
 }
 
-// KeyWord describes why an unlock key is unavailable, in words that follow "cluster.unlock_key is".
-func KeyWord(s schema.Secret) string {
+// DescribeUnavailableKey describes why an unlock key is unavailable, in words that follow "cluster.unlock_key is".
+func DescribeUnavailableKey(s schema.Secret) string {
 	if s.Set() {
 		return "set to a value that is not available on this machine"
 	}
 	return "not set"
 }
 
-// OutsidersEnd adds a warning about the standalone containers that end when a step stops a node's engine. tasks is the
+// WarnOfStandaloneContainers adds a warning about the standalone containers that end when a step stops a node's engine. tasks is the
 // number of the node's containers that belong to the swarm, which are not counted.
-func (p *Checks) OutsidersEnd(step int, n *cluster.Node, tasks int) {
+func (p *Checks) WarnOfStandaloneContainers(step int, n *cluster.Node, tasks int) {
 	others := n.Host.Engine.Containers - tasks
 	if others > 0 && n.Host.Service.NoClient {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
@@ -134,7 +134,7 @@ func (p *Checks) OutsidersEnd(step int, n *cluster.Node, tasks int) {
 		return
 	}
 	if others > 0 {
-		p.Hazard(diag.TasksOnManager, step, n.Declared.Name, "%s on %s when its engine stops. "+
+		p.AddHazard(diag.TasksOnManager, step, n.Declared.Name, "%s on %s when its engine stops. "+
 			"Those that were run with --rm are lost. The others are started again with the engine",
 			words.Count(others, "container outside the swarm stops", "containers outside the swarm stop"),
 			n.Declared.Name)
@@ -153,9 +153,9 @@ func (p *Checks) IsKnownToLackHelper(n *cluster.Node) bool {
 	return n != nil && n.Host.System != "" && p.LacksHelper(n)
 }
 
-// HelperNeed returns a clause, to follow the node's name, that states which requeen binary the node needs and why that
+// DescribeMissingHelper returns a clause, to follow the node's name, that states which requeen binary the node needs and why that
 // binary is missing.
-func (p *Checks) HelperNeed(n *cluster.Node) string {
+func (p *Checks) DescribeMissingHelper(n *cluster.Node) string {
 	why := p.In.HelperLacks[n.Host.System].Reason
 	if why == "" {
 		why = fmt.Sprintf("it is only available for %s", cmp.Or(words.List(p.In.HelperSystems), "no platform"))
@@ -164,42 +164,42 @@ func (p *Checks) HelperNeed(n *cluster.Node) string {
 		cmp.Or(n.Host.System, "its platform (which is not known)"), why)
 }
 
-// HelperRemedy returns the instructions for providing the requeen binary that a node needs.
-func (p *Checks) HelperRemedy(n *cluster.Node) string {
+// MissingHelperRemedy returns the instructions for providing the requeen binary that a node needs.
+func (p *Checks) MissingHelperRemedy(n *cluster.Node) string {
 	return cmp.Or(p.In.HelperLacks[n.Host.System].Remedy, diag.Remedy(diag.HelperMissing))
 }
 
-// HelperUnmet returns the unmet goal for a node whose platform has no requeen binary.
-func (p *Checks) HelperUnmet(goal cluster.Goal, n *cluster.Node) cluster.Unmet {
+// MissingHelperGoal returns the unmet goal for a node whose platform has no requeen binary.
+func (p *Checks) MissingHelperGoal(goal cluster.Goal, n *cluster.Node) cluster.Unmet {
 	return cluster.Unmet{Code: diag.HelperMissing, About: goal, Node: n.Declared.Name,
-		Reason: words.Sentence(n.Declared.Name + " " + p.HelperNeed(n)), Remedy: p.HelperRemedy(n)}
+		Reason: words.Sentence(n.Declared.Name + " " + p.DescribeMissingHelper(n)), Remedy: p.MissingHelperRemedy(n)}
 }
 
-// IsUnrelayed reports whether the node's engine is unreachable because its connection uses become. Such a connection is
+// LacksHelperForBecome reports whether the node's engine is unreachable because its connection uses become. Such a connection is
 // relayed by the requeen binary on the host, and no binary is available for the node's platform.
-func (p *Checks) IsUnrelayed(n *cluster.Node) bool {
+func (p *Checks) LacksHelperForBecome(n *cluster.Node) bool {
 	return p.IsKnownToLackHelper(n) && n.Declared.Connection.Become != ""
 }
 
-// IsUp reports whether a container is running, paused or restarting.
-func IsUp(c state.Container) bool {
+// IsContainerUp reports whether a container is running, paused or restarting.
+func IsContainerUp(c state.Container) bool {
 	return c.State == "running" || c.State == "paused" || c.State == "restarting"
 }
 
-// OthersEnd adds a warning about the standalone containers that end when a step stops the engine of a surviving
+// WarnOfSurvivorContainers adds a warning about the standalone containers that end when a step stops the engine of a surviving
 // manager. The containers of tasks are reported separately. Forcing a new cluster on the running engine would not save
 // any task: the engine removes the swarm's containers anyway, and waits for an election
 // (docs/background/engine-versions.md).
-func (p *Checks) OthersEnd(step int, n *cluster.Node) {
+func (p *Checks) WarnOfSurvivorContainers(step int, n *cluster.Node) {
 	if n.Host.ContainersLooked != state.Present {
 		return // The plan reports elsewhere that the containers are unknown.
 	}
-	tasks := lists.Count(n.Host.Containers, IsUp)
-	p.OutsidersEnd(step, n, tasks)
+	tasks := lists.Count(n.Host.Containers, IsContainerUp)
+	p.WarnOfStandaloneContainers(step, n, tasks)
 }
 
-// Joins reports whether the plan has a step that joins the named node to the swarm.
-func (p *Checks) Joins(name string) bool {
+// HasJoinStep reports whether the plan has a step that joins the named node to the swarm.
+func (p *Checks) HasJoinStep(name string) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
 		return s.Kind == document.Join && s.Node == name
 	})
@@ -216,9 +216,9 @@ func (p *Checks) EmptyHosts() (hosts []*cluster.Node) {
 	return hosts
 }
 
-// Unjoinable returns the reason why a node's host can't join the swarm in its current state, or nil if the host can
+// CheckJoinable returns the reason why a node's host can't join the swarm in its current state, or nil if the host can
 // join.
-func Unjoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unmet {
+func CheckJoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unmet {
 	name := n.Declared.Name
 	if skew := n.Host.ClockSkew.Abs(); skew > cluster.MaxSkew {
 		return &cluster.Unmet{
@@ -232,7 +232,7 @@ func Unjoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unmet 
 		return &cluster.Unmet{Code: diag.LiveRestore, Remedy: diag.Remedy(diag.LiveRestore),
 			Reason: fmt.Sprintf("%s's engine has live-restore turned on, which prevents it from joining a swarm.", name)}
 	}
-	if m := newhost.LackedAddress(membership.Declared.Cluster, &n.Host); m != nil {
+	if m := newhost.CheckDeclaredAddresses(membership.Declared.Cluster, &n.Host); m != nil {
 		return &cluster.Unmet{Code: diag.HostUnfit, Reason: m.Reason, Remedy: m.Remedy}
 	}
 	for _, m := range membership.UnmatchedEntriesAt(n.Declared.Address) {
@@ -249,18 +249,18 @@ func Unjoinable(membership *cluster.Membership, n *cluster.Node) *cluster.Unmet 
 	return nil
 }
 
-// KeyGoes describes where a new unlock key is sent, in words that follow "the key".
-func KeyGoes(to *document.KeyTo) string {
+// DescribeKeyDestination describes where a new unlock key is sent, in words that follow "the key".
+func DescribeKeyDestination(to *document.KeyTo) string {
 	if to.Command != "" {
 		return "goes to the standard input of this command, on the machine that runs requeen: `" + to.Command + "`"
 	}
 	return fmt.Sprintf("is written to %s, encrypted for the recipients of repository %q", to.File, to.Repository)
 }
 
-// KeyTo returns the destination of a rotated unlock key, or nil and the reason why there is none. The key is never
+// UnlockKeyDestination returns the destination of a rotated unlock key, or nil and the reason why there is none. The key is never
 // written in plain text, so a file needs a repository with recipients to encrypt it for. The recovery's repository is
 // preferred.
-func (p *Checks) KeyTo() (to *document.KeyTo, reason string) {
+func (p *Checks) UnlockKeyDestination() (to *document.KeyTo, reason string) {
 	declared := cluster.RecoveryRules(p.Cluster.Declared).UnlockKeyTo
 	switch {
 	case declared.Command != "":

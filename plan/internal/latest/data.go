@@ -20,7 +20,7 @@ import (
 func BestGradeInRepositories(st *state.State, b *state.Backup, held state.BackupData) state.Grade {
 	var grades []state.Grade
 	for _, r := range st.Repositories {
-		o := lists.Pointer(r.Backups, func(o *state.Backup) bool { return o.ID == cmp.Or(held.Earlier, b.ID) })
+		o := lists.FindPointer(r.Backups, func(o *state.Backup) bool { return o.ID == cmp.Or(held.Earlier, b.ID) })
 		if o != nil && o.Holds(held.ID()) {
 			grades = append(grades, o.Grade(held.ID()))
 		}
@@ -39,7 +39,7 @@ func (p *Finder) IsCopyAcceptable(b *state.Backup, d state.BackupData) bool {
 	if p.WantsPart(selection.PartSwarm) {
 		// One inconsistent database must not send all the users of a shared directory back to an older backup.
 		isShared := d.Kind == state.DataDirectory && len(d.OtherApplications) > 0
-		return grade.CanStart() || isShared && grade == state.GradeTorn
+		return grade.CanStart() || isShared && grade == state.GradeInconsistent
 	}
 	return grade.IsTrusted() || p.hasGoodCopy(b, d.ID())
 }
@@ -71,7 +71,7 @@ func (p *Finder) FillGapsFromOtherBackups(c *lineage.Candidate, isAutomatic bool
 			continue
 		}
 		earlier := p.newestBackupBefore(&b, func(o *state.Backup) bool {
-			return holdsContainer(o, held.ID()) && p.CopyIn(repository, o) != nil
+			return holdsContainer(o, held.ID()) && p.CopyInRepository(repository, o) != nil
 		})
 		if earlier != nil {
 			b.Containers[i] = *earlier.Backup.Container(held.ID())
@@ -82,7 +82,7 @@ func (p *Finder) FillGapsFromOtherBackups(c *lineage.Candidate, isAutomatic bool
 		if !isLacking(d) {
 			continue
 		}
-		holds := func(o *state.Backup) bool { return o.Holds(d.ID()) && p.CopyIn(repository, o) != nil }
+		holds := func(o *state.Backup) bool { return o.Holds(d.ID()) && p.CopyInRepository(repository, o) != nil }
 		earlier := p.newestBackupBefore(&b, func(o *state.Backup) bool {
 			hasLossBegun := !p.WantsPart(selection.PartSwarm) && d.HasLostRows() && o.ID > d.LostSince
 			if !holds(o) || hasLossBegun {
@@ -100,7 +100,7 @@ func (p *Finder) FillGapsFromOtherBackups(c *lineage.Candidate, isAutomatic bool
 			continue
 		}
 		// Older versions of requeen graded an inconsistent database as busy.
-		isNoBetter := d.Grade() == state.GradeTorn && earlier.Backup.Grade(d.ID()) == state.GradeBusy
+		isNoBetter := d.Grade() == state.GradeInconsistent && earlier.Backup.Grade(d.ID()) == state.GradeChangedWhileRead
 		if !isNoBetter {
 			replaceCopy(&b, &b.Data[i], earlier.Backup)
 		}
@@ -128,7 +128,7 @@ func (p *Finder) WithRecordedCopies(c *lineage.Candidate, r *cluster.PendingRest
 	b := *c.Backup
 	b.Data = slices.Clone(b.Data)
 	for _, source := range r.Sources {
-		id, _ := state.SplitRenamed(source)
+		id, _ := state.SplitRenamedSource(source)
 		if b.Source(id) == nil {
 			id = p.containingSourceID(id)
 		}
@@ -136,7 +136,7 @@ func (p *Finder) WithRecordedCopies(c *lineage.Candidate, r *cluster.PendingRest
 		if d == nil || backup == "" || backup == d.Earlier {
 			continue
 		}
-		other, why := p.BackupNamed(backup)
+		other, why := p.BackupByFullID(backup)
 		if other == nil || !other.Backup.Holds(id) {
 			return nil, cmp.Or(why, "backup "+backup+" does not hold "+id)
 		}
@@ -168,8 +168,8 @@ func holdsContainer(b *state.Backup, id string) bool {
 // newestBackupBefore returns the newest regular backup that satisfies has, among those made before b in the same block
 // and on the same branch of history. It returns nil if there is none. A backup that followed a restore counts too,
 // because older backups hold the state that the restore has undone.
-func (p *Finder) newestBackupBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
-	return p.selector.In(b.Epoch, b.ParentEpoch).WithPartial().Likeliest(func(o *state.Backup) bool {
+func (p *Finder) newestBackupBefore(b *state.Backup, has lineage.BackupPredicate) *lineage.Candidate {
+	return p.selector.InEpoch(b.Epoch, b.ParentEpoch).WithPartial().NewestOnLikeliestBranch(func(o *state.Backup) bool {
 		// An undeclared name may be the block's former name.
 		isOfBlock := o.Backup == b.Backup || p.In.Config.Backup(o.Backup) == nil
 		isEarlier := isOfBlock && o.TakenAt.Before(b.TakenAt)
@@ -186,8 +186,8 @@ func (p *Finder) sourcesRequestedFromLatest() []string {
 		return nil
 	}
 	return lists.Map(slices.DeleteFunc(slices.Clone(p.In.Only), func(id string) bool {
-		isContainer := strings.HasPrefix(id, state.ContainerPart+".")
-		if id == selection.PartSwarm || selection.IsObject(id) || isContainer {
+		isContainer := strings.HasPrefix(id, state.ContainerIDKind+".")
+		if id == selection.PartSwarm || selection.SelectsSwarmObjects(id) || isContainer {
 			return true
 		}
 		return strings.Contains(id, "*") || !p.WantsPart(id)
@@ -200,7 +200,7 @@ func (p *Finder) sourcesRequestedFromLatest() []string {
 func (p *Finder) latestWithSources(sources []string) (*lineage.Candidate, string) {
 	// The required grade is found for each source separately, so that a source that was always empty does not lower the
 	// requirement for the others.
-	gradeChecks := slices.Clone(lineage.Grades)
+	gradeChecks := slices.Clone(lineage.CopyQualityTests)
 	const whole, some = 0, 1
 	gradeChecks[whole] = p.hasGoodCopy
 	requiredGrade := map[string]int{}
@@ -246,12 +246,12 @@ func (p *Finder) latestWithSources(sources []string) (*lineage.Candidate, string
 	case len(lacks) == 0 && !p.hasAllRequestedData(newest.Backup):
 		p.warnOfOlderBackupUsed(best.Backup)
 	case len(lacks) > 0:
-		p.Hazard(diag.OlderHoldsData, 0, "",
+		p.AddHazard(diag.OlderHoldsData, 0, "",
 			"Uses backup %s (%s old), the newest one that holds %s. The newest backup, %s, has no data for %s",
 			best.Backup.ID, words.Span(p.In.Now.Sub(best.Backup.TakenAt)), words.List(sources),
 			newest.Backup.ID, words.List(lacks))
 	}
-	return p.FirstCopy(best), ""
+	return p.CompletedUsableCopy(best), ""
 }
 
 // hasGoodCopy reports whether a backup has a good copy of a source. If -only names databases in that source, only those
@@ -279,26 +279,26 @@ func (p *Finder) describeScatteredSources(sources []string) string {
 	return "no single backup holds all the requested data. Restore the parts one at a time: " + strings.Join(parts, ", ")
 }
 
-// RefusesPartial reports whether b is a partial backup and the request needs more than b covers: the swarm, everything
+// RefuseIfBackupIsPartial reports whether b is a partial backup and the request needs more than b covers: the swarm, everything
 // that is missing, or a service of another application. If so, it records goal as unmet. A partial backup has the specs
 // of the other applications, but not their data.
-func (p *Finder) RefusesPartial(goal cluster.Goal, b *state.Backup, asked []state.Spec) bool {
+func (p *Finder) RefuseIfBackupIsPartial(goal cluster.Goal, b *state.Backup, asked []state.Spec) bool {
 	isOfAnother := func(s state.Spec) bool {
-		return selection.IsService(s) && !state.Includes(b.Only, selection.ApplicationNameOf(s))
+		return selection.IsService(s) && !state.IncludesApplication(b.Only, selection.ApplicationNameOf(s))
 	}
 	asksForMore := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing) ||
 		slices.ContainsFunc(asked, isOfAnother)
 	if !b.IsPartial() || !asksForMore {
 		return false
 	}
-	p.Unmet(cluster.Unmet{
+	p.AddUnmetGoal(cluster.Unmet{
 		Code:  diag.BackupPartial,
 		About: goal,
 		Reason: fmt.Sprintf("Backup %s holds only the data of %s. "+
 			"Other applications would be restored without their data.",
 			b.ID, words.List(b.Only)),
 		Remedy: "Name a backup of all applications, such as -restore=latest. Or restore what this one holds: " +
-			"requeen plan -restore=" + b.ID + selection.Flags("only", b.Only),
+			"requeen plan -restore=" + b.ID + selection.FormatListFlag("only", b.Only),
 	})
 	return true
 }

@@ -77,7 +77,7 @@ func (p *Search) pastBackups() (list []*pastBackup, advice string) {
 		case choice.IsAmbiguous():
 			return list,
 				"A backup from another branch of the swarm's history may hold the missing part: -restore=" +
-					choice.Others[0].Backup.ID + ". "
+					choice.OnOtherBranches[0].Backup.ID + ". "
 		case choice.Unread != nil:
 			return list, "Backup " + choice.Unread.Backup.ID + " can't be read now, so older ones were not searched. "
 		case choice.Latest == nil:
@@ -103,12 +103,12 @@ func (p *Search) requestedPartsMissingFrom(parts *state.Parts, needsServices boo
 		switch {
 		case selection.IsApplication(part):
 			return !hasService && !slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
-				return state.Includes([]string{part}, c.Application)
+				return state.IncludesApplication([]string{part}, c.Application)
 			})
 		case strings.HasPrefix(part, "stack.") && needsServices:
 			return !hasService
-		case strings.HasPrefix(part, state.ContainerPart+"."):
-			return !hasPart(p.Selectable(b), part)
+		case strings.HasPrefix(part, state.ContainerIDKind+"."):
+			return !hasPart(p.WithSelectableSources(b), part)
 		}
 		return slices.Contains(unknown, part)
 	})
@@ -155,9 +155,9 @@ func (p *Search) newestBackupWithRequestedParts(
 // opened or lacks a part that -only names. For "latest", it uses the newest backup that has all those parts.
 func (p *Search) OpenRequestedBackup(goal cluster.Goal) (*state.Parts, *cluster.Unmet) {
 	hazards := len(p.Plan.Hazards)
-	c, why := p.finder.AskedBackup()
+	c, why := p.finder.RequestedBackup()
 	if c == nil {
-		return nil, new(p.finder.NoBackup(goal, why))
+		return nil, new(p.finder.NoBackupGoal(goal, why))
 	}
 	isLatest := p.In.Restore == "latest"
 	parts, damaged := p.OpenBackup(goal, c)
@@ -226,7 +226,7 @@ func (p *Search) openBackupBeforeDeletion(goal cluster.Goal, last *pastBackup) (
 	hazards := len(p.Plan.Hazards)
 	p.finder.timeRequest.before = last.Backup.Taken().Add(time.Nanosecond)
 	p.finder.selector.Before = p.finder.timeRequest.before
-	c, _ := p.finder.AskedBackup()
+	c, _ := p.finder.RequestedBackup()
 	p.finder.selector.Before = time.Time{}
 	parts, u := p.OpenBackup(goal, cmp.Or(c, last.Candidate))
 	if parts == nil {
@@ -240,7 +240,7 @@ func (p *Search) openBackupBeforeDeletion(goal cluster.Goal, last *pastBackup) (
 		p.finder.warnOfOlderBackupUsed(last.Backup)
 	}
 	for _, part := range p.In.Only {
-		mayHaveData := state.NamedBy([]string{"application.*", "stack.*", "service.*", "container.*"}, part)
+		mayHaveData := state.AnyPatternMatches([]string{"application.*", "stack.*", "service.*", "container.*"}, part)
 		newer := p.newestOpenedBackupWith(part)
 		if mayHaveData && newer != nil && newer.TakenAt.After(last.Backup.TakenAt) {
 			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
@@ -277,7 +277,7 @@ func (p *Search) OpenBackupWithMissingParts(goal cluster.Goal, newest *state.Par
 			return nil, u
 		}
 		if u != nil {
-			p.Hazard(diag.OlderHoldsData, 0, "", "%s", u.Reason)
+			p.AddHazard(diag.OlderHoldsData, 0, "", "%s", u.Reason)
 			continue
 		}
 		gone := lists.Filter(p.deletedParts(parts, false), func(part string) bool {
@@ -324,7 +324,7 @@ func (p *Search) wantsDeletedPart(parts *state.Parts, part string) bool {
 	if slices.Contains(p.In.Only, selection.PartMissing) {
 		return true
 	}
-	return s != nil && selection.IsService(*s) && state.NamedBy(p.In.Only, "stack."+s.Stack())
+	return s != nil && selection.IsService(*s) && state.AnyPatternMatches(p.In.Only, "stack."+s.Stack())
 }
 
 // deletedParts returns the parts of a decrypted backup that no longer exist in the swarm or on its hosts. Every
@@ -335,7 +335,7 @@ func (p *Search) deletedParts(parts *state.Parts, isNewest bool) []string {
 	objects, _ := selection.RequestedObjects([]string{selection.PartMissing}, p.In.Exclude, parts)
 	ids := lists.Map(objects, state.Spec.Part)
 	add := func(id, application string) {
-		if !state.NamedBy(p.In.Exclude, id) && !state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+application) {
+		if !state.AnyPatternMatches(p.In.Exclude, id) && !state.AnyPatternMatches(p.In.Exclude, selection.ApplicationPrefix+application) {
 			ids = append(ids, id)
 		}
 	}
@@ -371,7 +371,7 @@ func (p *Search) WarnOfEarlierDeletions(b *state.Backup) {
 	var ids []string
 	isListed := func(d state.BackupData) bool {
 		return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
-			return state.SourceSubject(o.Name) == state.SourceSubject(d.Name)
+			return state.SourceVolumeOrPath(o.Name) == state.SourceVolumeOrPath(d.Name)
 		})
 	}
 	deleted := func(o *state.Backup) []state.BackupData {
@@ -460,7 +460,7 @@ func ApplicationsInBackup(parts *state.Parts, b *state.Backup) []string {
 	for _, c := range b.Containers {
 		names = append(names, c.Application)
 	}
-	return lists.Filter(lists.Set(names), func(name string) bool { return state.Includes(b.Only, name) })
+	return lists.Filter(lists.Set(names), func(name string) bool { return state.IncludesApplication(b.Only, name) })
 }
 
 // CheckApplicationsInBackup returns an unmet goal if an application.NAME pattern in -only matches no application of the
@@ -469,7 +469,7 @@ func (p *Search) CheckApplicationsInBackup(goal cluster.Goal, parts *state.Parts
 	held := ApplicationsInBackup(parts, b)
 	unknown := lists.Filter(p.In.Only, func(part string) bool {
 		return selection.IsApplication(part) && !slices.ContainsFunc(held, func(name string) bool {
-			return state.NamedBy([]string{part}, selection.ApplicationPrefix+name)
+			return state.AnyPatternMatches([]string{part}, selection.ApplicationPrefix+name)
 		})
 	})
 	if len(unknown) == 0 {
@@ -477,9 +477,9 @@ func (p *Search) CheckApplicationsInBackup(goal cluster.Goal, parts *state.Parts
 	}
 	has := "It has no application at all."
 	if len(held) > 0 {
-		has = "It has " + words.Few(held, selection.MostApplications) + "."
+		has = "It has " + words.Few(held, selection.MaxListedApplications) + "."
 	}
-	remedy := words.DidYouMean(unknown[0], state.ApplicationParts(held),
+	remedy := words.DidYouMean(unknown[0], state.ApplicationIDs(held),
 		"Name one of those applications, or another backup: requeen backup list")
 	return &cluster.Unmet{
 		Code:   diag.PartUnfit,

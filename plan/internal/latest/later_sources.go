@@ -24,7 +24,7 @@ func (p *Finder) automaticallyChosenBackup() *state.Backup {
 	case !p.ChoosesBackupAutomatically():
 		return nil
 	case r != nil && r.Backup != "":
-		if c, _ := p.BackupNamed(r.Backup); c != nil {
+		if c, _ := p.BackupByFullID(r.Backup); c != nil {
 			return c.Backup
 		}
 	case slices.Contains(p.In.Only, selection.PartMissing) && p.lastChoice.Latest != nil:
@@ -41,7 +41,7 @@ func (p *Finder) warnOfSkippedLaterBackups() {
 		return
 	}
 	later := lists.Filter(p.laterBackups(base), func(b *state.Backup) bool {
-		return b.Problem == nil && lineage.Fault(b, p.In.Now) != "" && !p.isAfterNamedTime(b)
+		return b.Problem == nil && lineage.UnusableReason(b, p.In.Now) != "" && !p.isAfterNamedTime(b)
 	})
 	whole := lists.Find(later, func(b *state.Backup) bool { return !b.IsPartial() })
 	if whole != nil && p.Plan.Recovery != nil {
@@ -50,8 +50,8 @@ func (p *Finder) warnOfSkippedLaterBackups() {
 			Text: fmt.Sprintf("The swarm state comes from backup %s (%s). The newer backup %s (%s) is not used: %s",
 				base.ID,
 				words.Time(base.TakenAt), whole.ID, words.Time(whole.TakenAt),
-				words.Sentence(lineage.Fault(whole, p.In.Now))),
-			Remedy: "To restore the newer swarm state instead: " + p.Command(whole.ID, p.In.Onto),
+				words.Sentence(lineage.UnusableReason(whole, p.In.Now))),
+			Remedy: "To restore the newer swarm state instead: " + p.RestoreCommand(whole.ID, p.In.Onto),
 		})
 	}
 	named := &state.Backup{}
@@ -75,7 +75,7 @@ func (p *Finder) isMissingAfterPlan(b *state.Backup, d state.BackupData) bool {
 	if !b.HoldsAny(d.ID()) || p.Cluster.Durability.IsDisposableCopy(d) {
 		return false
 	}
-	if state.NamedBy(p.In.Exclude, d.ID()) || state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+d.Application) {
+	if state.AnyPatternMatches(p.In.Exclude, d.ID()) || state.AnyPatternMatches(p.In.Exclude, selection.ApplicationPrefix+d.Application) {
 		return false
 	}
 	if slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
@@ -100,7 +100,7 @@ func (p *Finder) skippedSourcesHazard(base, later *state.Backup, lost []state.Ba
 			"The newer backup %s (%s) does, but is not used: %s",
 			words.Few(ids, selection.MaxListedNames), words.Plural(len(ids), "is", "are"),
 			base.ID, words.Time(base.TakenAt), them,
-			later.ID, words.Time(later.TakenAt), words.Sentence(lineage.Fault(later, p.In.Now))),
+			later.ID, words.Time(later.TakenAt), words.Sentence(lineage.UnusableReason(later, p.In.Now))),
 		Remedy: "To keep " + them + ", pin that backup now (requeen backup pin " +
 			later.ID + "), and run this command after the plan",
 	}

@@ -44,9 +44,9 @@ func NewFinder(d *draft.Draft) *Finder {
 	only, exclude := p.In.Only, p.In.Exclude
 	p.In.Only, p.requestedDatabases = p.withDatabaseSources(p.In.Only)
 	p.In.Exclude, _ = p.withDatabaseSources(p.In.Exclude)
-	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.requestedPartNamesIn(b)) }
+	p.selector.AcceptsPartial = func(b *state.Backup) bool { return b.HoldsParts(p.requestedPartNamesIn(b)) }
 	if p.In.Restore == "latest" && !p.WantsPart(selection.PartSwarm) {
-		p.selector.AfterRestore = p.requestsOnlyRestoredParts
+		p.selector.AcceptsAfterRestore = p.requestsOnlyRestoredParts
 	}
 	p.resolveTimeToBackupID()
 	p.selectNestedSources(only, exclude)
@@ -55,17 +55,17 @@ func NewFinder(d *draft.Draft) *Finder {
 
 // selectLatest returns the backup that s selects, and records the search in p.lastChoice. It returns nil and a reason if the
 // choice is ambiguous or a newer backup is unreadable, and nil and "" if no backup matches.
-func (p *Finder) selectLatest(s lineage.Selector, wants ...lineage.Want) (c *lineage.Candidate, why string) {
+func (p *Finder) selectLatest(s lineage.Selector, wants ...lineage.BackupPredicate) (c *lineage.Candidate, why string) {
 	p.lastChoice = s.Select(wants...)
 	c, unread := p.lastChoice.Latest, p.lastChoice.Unread
 	switch {
 	case p.lastChoice.IsAmbiguous():
-		return nil, p.lastChoice.Ambiguity()
+		return nil, p.lastChoice.DescribeAmbiguity()
 	case c != nil && unread != nil:
 		return nil, fmt.Sprintf("the newest backup, %s in repository %q, can't be read now: "+
 			"%s. To restore the older %s anyway: %s",
 			unread.Backup.ID, unread.Repository, words.Clause(unread.Backup.Problem.Text),
-			c.Backup.ID, p.Command(c.Backup.ID, p.In.Onto))
+			c.Backup.ID, p.RestoreCommand(c.Backup.ID, p.In.Onto))
 	}
 	return c, ""
 }
@@ -77,11 +77,11 @@ func (p *Finder) selectLatest(s lineage.Selector, wants ...lineage.Want) (c *lin
 func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 	isDamaged := func(b *state.Backup) bool { return b.Opening != nil && b.Opening.Damaged }
 	s := p.selector
-	s.WithSafety = withSafety
+	s.AcceptsSafetyCopies = withSafety
 	opens := func(b *state.Backup) bool { return !isDamaged(b) }
 	best, refusal := p.selectLatest(s, opens)
 	if best == nil && refusal == "" {
-		s.WithDamaged = true
+		s.AcceptsDamaged = true
 		best, refusal = p.selectLatest(s, opens)
 	}
 	why := "no readable repository has a backup of this cluster"
@@ -91,57 +91,57 @@ func (p *Finder) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 		}
 		for i := range r.Backups {
 			if b := &r.Backups[i]; isDamaged(b) {
-				p.Hazard(diag.BackupDamaged, 0, "", "Backup %s in repository %q is damaged and can't be restored: %s",
+				p.AddHazard(diag.BackupDamaged, 0, "", "Backup %s in repository %q is damaged and can't be restored: %s",
 					b.ID, r.Name, words.Clause(b.Opening.Problem.Text))
 			}
 		}
 	}
-	if len(p.lastChoice.Newer) > 0 {
-		b := p.lastChoice.Newer[0].Backup
-		why = "backup " + b.ID + " can't be used: " + cmp.Or(lineage.Fault(b, p.In.Now),
+	if len(p.lastChoice.NewerSkipped) > 0 {
+		b := p.lastChoice.NewerSkipped[0].Backup
+		why = "backup " + b.ID + " can't be used: " + cmp.Or(lineage.UnusableReason(b, p.In.Now),
 			"it is from another branch of the swarm's history")
 		if isDamaged(b) {
 			why = fmt.Sprintf("backup %s in repository %q can't be restored: %s", b.ID,
-				p.lastChoice.Newer[0].Repository, words.Clause(b.Opening.Problem.Text))
+				p.lastChoice.NewerSkipped[0].Repository, words.Clause(b.Opening.Problem.Text))
 		}
 	}
-	return p.FirstCopy(best), cmp.Or(refusal, why)
+	return p.CompletedUsableCopy(best), cmp.Or(refusal, why)
 }
 
 // NewestUsable returns the newest usable regular or quick backup on the swarm's branch of history that satisfies has,
 // or nil. The backup may be partial.
-func (p *Finder) NewestUsable(has lineage.Want) *lineage.Candidate {
-	return p.selector.WithPartial().Likeliest(func(b *state.Backup) bool { return isRegularOrQuick(b) && has(b) })
+func (p *Finder) NewestUsable(has lineage.BackupPredicate) *lineage.Candidate {
+	return p.selector.WithPartial().NewestOnLikeliestBranch(func(b *state.Backup) bool { return isRegularOrQuick(b) && has(b) })
 }
 
-// NoBackup returns the unmet goal for a restore whose backup was not found, or for which "latest" is ambiguous.
-func (p *Finder) NoBackup(goal cluster.Goal, why string) cluster.Unmet {
+// NoBackupGoal returns the unmet goal for a restore whose backup was not found, or for which "latest" is ambiguous.
+func (p *Finder) NoBackupGoal(goal cluster.Goal, why string) cluster.Unmet {
 	remedy := "To see the existing backups: requeen backup list"
 	if p.lastChoice.IsAmbiguous() {
 		var commands []string
-		for _, o := range p.lastChoice.Others {
-			commands = append(commands, p.Command(o.Backup.ID, p.In.Onto))
+		for _, o := range p.lastChoice.OnOtherBranches {
+			commands = append(commands, p.RestoreCommand(o.Backup.ID, p.In.Onto))
 		}
 		remedy = "Name the backup of the real swarm: " + strings.Join(commands, ", or ")
 	}
 	return cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Capital(words.Sentence(why)), Remedy: remedy}
 }
 
-// OtherBranch returns text, to be appended to a sentence, about a backup from another branch of the swarm's history
+// OtherBranchNote returns text, to be appended to a sentence, about a backup from another branch of the swarm's history
 // that "latest" has skipped. It returns "" if there is no such backup.
-func (p *Finder) OtherBranch() string {
-	if p.lastChoice.Latest == nil || len(p.lastChoice.Others) == 0 {
+func (p *Finder) OtherBranchNote() string {
+	if p.lastChoice.Latest == nil || len(p.lastChoice.OnOtherBranches) == 0 {
 		return ""
 	}
-	other := p.lastChoice.Others[0].Backup
+	other := p.lastChoice.OnOtherBranches[0].Backup
 	return fmt.Sprintf(". Backup %s (%s old) is from another branch of the swarm's history, "+
 		"for example from a test recovery on other machines. To restore that backup instead: %s",
-		other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), p.Command(other.ID, p.In.Onto))
+		other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), p.RestoreCommand(other.ID, p.In.Onto))
 }
 
-// UsesOneBranch warns that the plan uses b although another branch of the swarm's history has backups too. other is the
-// result of OtherBranch, and nothing is added if it is "". The warning is for plans that replace nothing.
-func (p *Finder) UsesOneBranch(b *state.Backup, other string) {
+// WarnOfOtherBranch warns that the plan uses b although another branch of the swarm's history has backups too. other is the
+// result of OtherBranchNote, and nothing is added if it is "". The warning is for plans that replace nothing.
+func (p *Finder) WarnOfOtherBranch(b *state.Backup, other string) {
 	if other == "" {
 		return
 	}
@@ -154,8 +154,8 @@ func (p *Finder) UsesOneBranch(b *state.Backup, other string) {
 	})
 }
 
-// AskedBackup returns the backup that -restore and -only refer to, or nil and the reason why there is none.
-func (p *Finder) AskedBackup() (*lineage.Candidate, string) {
+// RequestedBackup returns the backup that -restore and -only refer to, or nil and the reason why there is none.
+func (p *Finder) RequestedBackup() (*lineage.Candidate, string) {
 	if p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsApplication) {
 		return p.latestForRollback()
 	}
@@ -201,12 +201,12 @@ func (p *Finder) BackupByID(typed string) (*lineage.Candidate, string) {
 	if why != "" {
 		return nil, why
 	}
-	return p.BackupNamed(id)
+	return p.BackupByFullID(id)
 }
 
-// BackupNamed returns the readable backup of this cluster that has exactly this ID, with its missing sources filled in
+// BackupByFullID returns the readable backup of this cluster that has exactly this ID, with its missing sources filled in
 // from earlier backups. Otherwise it returns nil and the reason.
-func (p *Finder) BackupNamed(id string) (*lineage.Candidate, string) {
+func (p *Finder) BackupByFullID(id string) (*lineage.Candidate, string) {
 	why := "no readable repository has backup " + id
 	for _, r := range p.Cluster.History.ObservedRepositories() {
 		for i := range r.Backups {
@@ -235,9 +235,9 @@ func (p *Finder) isOfOtherCluster(b *state.Backup) bool {
 	return swarmID != "" && b.SwarmID != swarmID
 }
 
-// FirstCopy returns the backup c from the first repository that it can be restored from, with its missing or unusable
+// CompletedUsableCopy returns the backup c from the first repository that it can be restored from, with its missing or unusable
 // sources filled in from other backups. It returns nil if c is nil.
-func (p *Finder) FirstCopy(c *lineage.Candidate) *lineage.Candidate {
+func (p *Finder) CompletedUsableCopy(c *lineage.Candidate) *lineage.Candidate {
 	if c == nil {
 		return nil
 	}
@@ -248,16 +248,16 @@ func (p *Finder) FirstCopy(c *lineage.Candidate) *lineage.Candidate {
 // returns c itself if no repository has a usable copy.
 func (p *Finder) UsableCopy(c *lineage.Candidate) *lineage.Candidate {
 	for _, r := range p.Cluster.History.ObservedRepositories() {
-		if b := p.CopyIn(r, c.Backup); b != nil && p.CopyFault(r, b) == "" {
+		if b := p.CopyInRepository(r, c.Backup); b != nil && p.UnusableCopyReason(r, b) == "" {
 			return &lineage.Candidate{Backup: b, Repository: r.Name}
 		}
 	}
 	return c
 }
 
-// CopyIn returns the manifest that repository r has of a backup, or nil if r does not have the backup or could not be
+// CopyInRepository returns the manifest that repository r has of a backup, or nil if r does not have the backup or could not be
 // read.
-func (p *Finder) CopyIn(r *state.Repository, backup *state.Backup) *state.Backup {
+func (p *Finder) CopyInRepository(r *state.Repository, backup *state.Backup) *state.Backup {
 	if r.Looked != state.Present {
 		return nil
 	}
@@ -269,25 +269,25 @@ func (p *Finder) CopyIn(r *state.Repository, backup *state.Backup) *state.Backup
 	return nil
 }
 
-// CopyFault returns the reason why repository r's copy of a backup should not be restored if another repository has a
+// UnusableCopyReason returns the reason why repository r's copy of a backup should not be restored if another repository has a
 // usable copy. It returns "" if the copy is usable.
-func (p *Finder) CopyFault(r *state.Repository, b *state.Backup) string {
-	if fault := lineage.Fault(b, p.In.Now); fault != "" {
+func (p *Finder) UnusableCopyReason(r *state.Repository, b *state.Backup) string {
+	if fault := lineage.UnusableReason(b, p.In.Now); fault != "" {
 		return fault
 	}
 	if o := b.Opening; o != nil && o.Problem != nil && (o.Damaged || o.Problem.Code == "") {
 		return "it can't be opened: " + words.Clause(o.Problem.Text)
 	}
-	if cfg := p.Cluster.Declared.Repository(r.Name); cfg == nil || NeverOpened(cfg) && !b.PlainStored {
+	if cfg := p.Cluster.Declared.Repository(r.Name); cfg == nil || LacksIdentity(cfg) && !b.PlainStored {
 		return "the repository has no identity"
 	}
 	return ""
 }
 
-// RefusesClock reports whether this machine's clock is behind the clocks of all reachable hosts and some backups
+// RefuseIfClockIsBehind reports whether this machine's clock is behind the clocks of all reachable hosts and some backups
 // therefore appear to be from the future. If so, it records goal as unmet, because "latest" would resolve to an older
 // backup.
-func (p *Finder) RefusesClock(goal cluster.Goal) bool {
+func (p *Finder) RefuseIfClockIsBehind(goal cluster.Goal) bool {
 	if !slices.ContainsFunc(p.Cluster.History.Manifests(),
 		func(b state.Backup) bool { return b.TakenAt.After(p.In.Now.Add(cluster.MaxSkew)) }) {
 		return false
@@ -306,7 +306,7 @@ func (p *Finder) RefusesClock(goal cluster.Goal) bool {
 	if least == 0 {
 		return false
 	}
-	p.Unmet(cluster.Unmet{
+	p.AddUnmetGoal(cluster.Unmet{
 		Code:  diag.ClockSkew,
 		About: goal,
 		Reason: fmt.Sprintf("This machine's clock is %s behind those of the hosts. "+
@@ -316,9 +316,9 @@ func (p *Finder) RefusesClock(goal cluster.Goal) bool {
 	return true
 }
 
-// UnseenRepositories returns text, to be appended to a sentence, that names the repositories that could not be read and
+// UnreadRepositoriesNote returns text, to be appended to a sentence, that names the repositories that could not be read and
 // may hold a newer backup, such as a NAS that is not up yet. It returns "" if all repositories were read.
-func (p *Finder) UnseenRepositories() string {
+func (p *Finder) UnreadRepositoriesNote() string {
 	var names []string
 	for _, r := range p.Cluster.Observed.Repositories {
 		if r.Looked != state.Present {
@@ -332,9 +332,9 @@ func (p *Finder) UnseenRepositories() string {
 		words.Plural(len(names), "repository", "repositories"), words.List(names))
 }
 
-// IdentityLack returns a sentence on why this machine's identity file can't decrypt a backup, or "" if no such problem
+// IdentityFileProblem returns a sentence on why this machine's identity file can't decrypt a backup, or "" if no such problem
 // is known.
-func (p *Finder) IdentityLack(c *lineage.Candidate) string {
+func (p *Finder) IdentityFileProblem(c *lineage.Candidate) string {
 	why := p.In.Here.CannotDecrypt[c.Repository]
 	if why == "" || c.Backup.PlainStored {
 		return ""
@@ -342,18 +342,18 @@ func (p *Finder) IdentityLack(c *lineage.Candidate) string {
 	return words.Sentence(fmt.Sprintf("Backup %s can't be decrypted on this machine: %s", c.Backup.ID, why))
 }
 
-// Unreadable returns a sentence on why this machine can't decrypt a backup: the repository has no identity, or the
+// DecryptionProblem returns a sentence on why this machine can't decrypt a backup: the repository has no identity, or the
 // identity file is unusable. It returns "" if no such problem is known.
-func (p *Finder) Unreadable(c *lineage.Candidate) string {
+func (p *Finder) DecryptionProblem(c *lineage.Candidate) string {
 	if repo := p.Cluster.Declared.Repository(c.Repository); repo != nil && !repo.Plaintext && repo.Identity == "" {
 		return fmt.Sprintf("Repository %q has no identity, and its backups can't be decrypted without one.", c.Repository)
 	}
-	return p.IdentityLack(c)
+	return p.IdentityFileProblem(c)
 }
 
-// MissingIdentity returns a sentence on why this machine could not decrypt a new backup in a repository. It returns ""
+// MissingIdentityMessage returns a sentence on why this machine could not decrypt a new backup in a repository. It returns ""
 // if the machine could, or if that is not known.
-func (p *Finder) MissingIdentity(repository string) string {
+func (p *Finder) MissingIdentityMessage(repository string) string {
 	switch repo, why := p.Cluster.Declared.Repository(repository), p.In.Here.CannotDecrypt[repository]; {
 	case !p.In.Here.Known || repo == nil || repo.Plaintext:
 	case repo.Identity == "":
@@ -364,28 +364,28 @@ func (p *Finder) MissingIdentity(repository string) string {
 	return ""
 }
 
-// ProvideIdentity is the remedy for a backup that this machine can't decrypt.
-const ProvideIdentity = "Put the identity file on this machine, " +
+// ProvideIdentityRemedy is the remedy for a backup that this machine can't decrypt.
+const ProvideIdentityRemedy = "Put the identity file on this machine, " +
 	"and set identity in the repository block to its path. Then plan again."
 
-// Command returns the plan command that repeats the current -only and -exclude with another backup. onto is the value
+// RestoreCommand returns the plan command that repeats the current -only and -exclude with another backup. onto is the value
 // of -onto, or "" to omit that flag.
-func (p *Finder) Command(backup, onto string) string {
+func (p *Finder) RestoreCommand(backup, onto string) string {
 	command := "requeen plan -restore=" + backup
 	if onto != "" {
 		command += " -onto=" + onto
 	}
 	if len(p.In.Only) > 0 {
-		command += selection.Flags("only", p.In.Only)
+		command += selection.FormatListFlag("only", p.In.Only)
 	}
 	if len(p.In.Exclude) > 0 {
-		command += selection.Flags("exclude", p.In.Exclude)
+		command += selection.FormatListFlag("exclude", p.In.Exclude)
 	}
 	return command
 }
 
-// NeverOpened reports whether a repository is encrypted and has no identity, so that requeen can't decrypt its backups.
-func NeverOpened(r *schema.Repository) bool { return r.Identity == "" && !r.Plaintext }
+// LacksIdentity reports whether a repository is encrypted and has no identity, so that requeen can't decrypt its backups.
+func LacksIdentity(r *schema.Repository) bool { return r.Identity == "" && !r.Plaintext }
 
 // IsAmbiguous reports whether the last search for the latest backup found several branches to choose from.
 func (p *Finder) IsAmbiguous() bool { return p.lastChoice.IsAmbiguous() }
@@ -404,8 +404,10 @@ func (p *Finder) IsBeforeTimeLimit(b *state.Backup) bool {
 	return p.timeRequest.before.IsZero() || b.Taken().Before(p.timeRequest.before)
 }
 
-// All returns all backups, including partial and unusable ones.
-func (p *Finder) All() []lineage.Candidate { return p.selector.WithPartial().Select().Newer }
+// AllBackups returns all backups, including partial and unusable ones.
+func (p *Finder) AllBackups() []lineage.Candidate {
+	return p.selector.WithPartial().Select().NewerSkipped
+}
 
 // ChoosesBackupAutomatically reports whether requeen chooses the backup itself, because the user has not named one by
 // its ID.
@@ -416,7 +418,7 @@ func (p *Finder) ChoosesBackupAutomatically() bool {
 // limitSearchToRequestedTime replaces a time in Restore with "latest", and limits the search to the backups before that
 // time.
 func (p *Finder) limitSearchToRequestedTime() {
-	if before, isTime := state.TimeNamed(p.In.Restore, p.In.Now.In(cmp.Or(p.In.Zone, time.UTC))); isTime {
+	if before, isTime := state.ParseBackupTime(p.In.Restore, p.In.Now.In(cmp.Or(p.In.Zone, time.UTC))); isTime {
 		p.timeRequest = timeRequest{argument: p.In.Restore, before: before}
 		p.In.Restore, p.selector.Before = "latest", before
 	}
@@ -429,7 +431,7 @@ func (p *Finder) resolveTimeToBackupID() {
 		return
 	}
 	before := p.timeRequest.before
-	c, why := p.AskedBackup()
+	c, why := p.RequestedBackup()
 	p.selector.Before = time.Time{}
 	if c != nil {
 		p.In.Restore = c.Backup.ID
@@ -437,22 +439,22 @@ func (p *Finder) resolveTimeToBackupID() {
 			c.Backup.ID, words.LocalTime(c.Backup.TakenAt.In(before.Location())))
 		return
 	}
-	if len(p.lastChoice.Newer) == 0 && !p.lastChoice.IsAmbiguous() {
+	if len(p.lastChoice.NewerSkipped) == 0 && !p.lastChoice.IsAmbiguous() {
 		why = "no readable repository has a good backup from before " + words.LocalTime(before)
 	}
-	p.timeRequest.refusal = new(p.NoBackup(cluster.RestoreGoal(p.timeRequest.argument), why))
+	p.timeRequest.refusal = new(p.NoBackupGoal(cluster.RestoreGoal(p.timeRequest.argument), why))
 }
 
-// TimeMeaning returns the text for the end of the plan's summary that names the backup that a time in -restore resolved
+// ResolvedTimeSummary returns the text for the end of the plan's summary that names the backup that a time in -restore resolved
 // to, or "" if there is none.
-func (p *Finder) TimeMeaning() string { return p.timeRequest.summarySuffix }
+func (p *Finder) ResolvedTimeSummary() string { return p.timeRequest.summarySuffix }
 
 // TimeRefusal returns the unmet goal if no backup matches the time in -restore. It returns nil if a backup matches, or
 // if -restore is not a time.
 func (p *Finder) TimeRefusal() *cluster.Unmet { return p.timeRequest.refusal }
 
-// ProtectsApplications reports whether b is a complete backup from a block that backs up applications.
-func (p *Finder) ProtectsApplications(b *state.Backup) bool {
+// IsFullApplicationBackup reports whether b is a complete backup from a block that backs up applications.
+func (p *Finder) IsFullApplicationBackup(b *state.Backup) bool {
 	block := p.Cluster.Declared.Backup(b.Backup)
 	return block != nil && block.Applications != nil && !b.IsPartial()
 }

@@ -35,9 +35,9 @@ type skippedNewerCopy struct {
 	cause string // cause is a clause on why the newer copy is not used, or "" if nothing is wrong with that copy.
 }
 
-// ReportChosenCopies warns about each newer copy that the plan's steps skip, and about each suspect backup that requeen
+// WarnOfChosenCopies warns about each newer copy that the plan's steps skip, and about each suspect backup that requeen
 // has chosen a copy from. If the user has not asked for the older copy, the warning requires an approval.
-func (p *Finder) ReportChosenCopies() {
+func (p *Finder) WarnOfChosenCopies() {
 	if p.Plan.Move != nil { // A move restores the backups that it makes itself.
 		return
 	}
@@ -60,16 +60,16 @@ func (p *Finder) ReportChosenCopies() {
 			}
 		}
 	}
-	for _, group := range words.Alike(passed, skippedNewerCopy.groupKey) {
+	for _, group := range words.GroupBy(passed, skippedNewerCopy.groupKey) {
 		p.Plan.Hazards = append(p.Plan.Hazards, p.skippedCopiesHazard(group))
 	}
 	p.warnOfSkippedLaterBackups()
 	fromSuspect := lists.Filter(copies, func(c restoredCopy) bool {
 		return p.ChoosesBackupAutomatically() && p.isSuspectInAllRepositories(c.backup.ID)
 	})
-	for _, group := range words.Alike(fromSuspect, func(c restoredCopy) string { return c.backup.ID }) {
+	for _, group := range words.GroupBy(fromSuspect, func(c restoredCopy) string { return c.backup.ID }) {
 		parts := lists.Set(lists.Map(group, func(c restoredCopy) string { return c.part }))
-		p.Hazard(diag.NewerBackupUsed, 0, "",
+		p.AddHazard(diag.NewerBackupUsed, 0, "",
 			"%s %s from backup %s (%s), whose swarm state is suspect. The restored %s good",
 			words.Few(parts, selection.MaxListedNames), words.Plural(len(parts), "comes", "come"), group[0].backup.ID,
 			words.Time(group[0].backup.TakenAt), words.Plural(len(parts), "copy is", "copies are"))
@@ -90,7 +90,7 @@ func (p *Finder) restoredCopies() (copies []restoredCopy) {
 			func(r *cluster.PendingRestore) bool {
 				return r.ID == work.ID && slices.Contains(r.Sources, part)
 			})
-		id, _ := state.SplitRenamed(part)
+		id, _ := state.SplitRenamedSource(part)
 		if work.Inside != nil {
 			id = work.Inside.OuterID()
 		}
@@ -105,7 +105,7 @@ func (p *Finder) restoredCopies() (copies []restoredCopy) {
 // source, or nil.
 func (p *Finder) manifestWithSource(backup, source string) *state.Backup {
 	for _, r := range p.Cluster.Observed.Repositories {
-		b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == backup && b.Holds(source) })
+		b := lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == backup && b.Holds(source) })
 		if b != nil {
 			return b
 		}
@@ -116,8 +116,8 @@ func (p *Finder) manifestWithSource(backup, source string) *state.Backup {
 // laterBackups returns the backups that were made after the given one, newest first. It omits unsigned backups, and
 // backups that only appear later because of a wrong clock.
 func (p *Finder) laterBackups(than *state.Backup) (later []*state.Backup) {
-	misdated := state.Misdated(p.Cluster.History.Manifests(), p.In.Now)
-	for _, o := range p.selector.Later(than) {
+	misdated := state.FutureDatedBackupIDs(p.Cluster.History.Manifests(), p.In.Now)
+	for _, o := range p.selector.BackupsAfter(than) {
 		b := p.UsableCopy(&o).Backup
 		wasMadeEarlier := slices.Contains(misdated, b.ID) && !b.TakenAt.After(p.In.Now)
 		if !cluster.Unsigned(b) && !wasMadeEarlier {
@@ -184,7 +184,7 @@ func (p *Finder) wasDiscardedByEarlierRestore(c restoredCopy, b *state.Backup) b
 func (p *Finder) skippedCopyCode(c restoredCopy, newer *state.Backup) string {
 	hasLaterWork := (c.hasFilesIn(newer) || c.failedToReadIn(newer)) && !p.Cluster.Durability.IsDisposableCopy(c.source)
 	restoresWhatIsLost := p.WantsPart(selection.PartSwarm) || slices.Contains(p.In.Only, selection.PartMissing)
-	isDoubtedAsBackup := lineage.Fault(newer, p.In.Now) != "" || newer.IsSuspectOnlyForSources()
+	isDoubtedAsBackup := lineage.UnusableReason(newer, p.In.Now) != "" || newer.IsSuspectOnlyForSources()
 	switch {
 	case !p.ChoosesBackupAutomatically() || p.isAfterNamedTime(newer) || !hasLaterWork:
 		return diag.OlderHoldsData
@@ -206,7 +206,7 @@ func (c restoredCopy) sourceIDIn(b *state.Backup) string {
 // skippedCopyCause returns a clause on why the copy in the backup newer is not used, or "" if nothing is wrong with
 // that copy.
 func (p *Finder) skippedCopyCause(c restoredCopy, newer *state.Backup) string {
-	switch id, fault := c.sourceIDIn(newer), lineage.Fault(newer, p.In.Now); {
+	switch id, fault := c.sourceIDIn(newer), lineage.UnusableReason(newer, p.In.Now); {
 	case !newer.Grade(id).IsTrusted():
 		return "In that backup " + newer.Doubt(id)
 	case !c.hasFilesIn(newer):
@@ -270,7 +270,7 @@ func (p *Finder) restoreNewerCopiesCommand(group []skippedNewerCopy) string {
 	for _, o := range group {
 		switch other := newer.CopyOf(o.source); {
 		case restoresServices && newer.IsPartial() && other.Application != "" &&
-			state.Includes(newer.Only, other.Application):
+			state.IncludesApplication(newer.Only, other.Application):
 			parts = lists.AppendNew(parts, selection.ApplicationPrefix+other.Application)
 		case o.part == o.source.ID():
 			parts = lists.AppendNew(parts, other.ID())

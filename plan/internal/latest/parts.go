@@ -22,7 +22,7 @@ func (p *Finder) withDatabaseSources(parts []string) (list []string, services ma
 	services = map[string][]string{}
 	for _, part := range parts {
 		var held []state.BackupData
-		if strings.HasPrefix(part, state.DatabasePart+".") {
+		if strings.HasPrefix(part, state.DatabaseIDKind+".") {
 			held = p.requestedDatabaseSources(part)
 		}
 		if len(held) == 0 {
@@ -31,7 +31,7 @@ func (p *Finder) withDatabaseSources(parts []string) (list []string, services ma
 		for _, d := range held {
 			list = append(list, d.ID())
 			for _, db := range d.Databases {
-				if state.NamedBy([]string{part}, state.DatabasePart+"."+db.Name) {
+				if state.AnyPatternMatches([]string{part}, state.DatabaseIDKind+"."+db.Name) {
 					services[d.ID()] = append(services[d.ID()], db.Name)
 				}
 			}
@@ -64,7 +64,7 @@ func (p *Finder) requestedDatabaseSources(part string) []state.BackupData {
 // the dump with that label, the sources with the files of that service's database, or that service's dumps. A pattern
 // also selects the dumps of the other services that it matches.
 func (p *Finder) databaseSourcesIn(b *state.Backup, part string) []state.BackupData {
-	isNamed := func(name string) bool { return state.NamedBy([]string{part}, state.DatabasePart+"."+name) }
+	isNamed := func(name string) bool { return state.AnyPatternMatches([]string{part}, state.DatabaseIDKind+"."+name) }
 	if d := b.Source(part); d != nil {
 		return []state.BackupData{*d}
 	}
@@ -79,9 +79,9 @@ func (p *Finder) databaseSourcesIn(b *state.Backup, part string) []state.BackupD
 			served = append(served, d)
 		}
 	}
-	list := lists.Filter(p.Selectable(b).Data, func(d state.BackupData) bool {
+	list := lists.Filter(p.WithSelectableSources(b).Data, func(d state.BackupData) bool {
 		return slices.ContainsFunc(served, func(o state.BackupData) bool {
-			return o.ID() == d.ID() || !p.IsSelectable(b, o) && isDataHomeCopyOf(d, o)
+			return o.ID() == d.ID() || !p.IsSourceSelectable(b, o) && isDataHomeCopyOf(d, o)
 		})
 	})
 	for _, d := range b.Data {
@@ -104,18 +104,18 @@ func isDataHomeCopyOf(held, other state.BackupData) bool {
 // hasPart reports whether a manifest has the container, the source, or the application's path inside a source that part
 // names.
 func hasPart(b *state.Backup, part string) bool {
-	isNamed := func(id string) bool { return state.NamedBy([]string{part}, id) }
-	return selection.Holds(b, isNamed) || slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+	isNamed := func(id string) bool { return state.AnyPatternMatches([]string{part}, id) }
+	return selection.BackupHasMatchingPart(b, isNamed) || slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		d.Path = d.Subject()
 		if d.Owned == nil { // Backups of earlier releases do not list the paths.
-			return d.Kind == state.DataDirectory && len(d.OtherApplications) > 0 && state.Within(part, d.ID())
+			return d.Kind == state.DataDirectory && len(d.OtherApplications) > 0 && state.IsPathWithin(part, d.ID())
 		}
-		if state.Within(part, d.ID()) && selection.HasPanelPath(b, part) {
+		if state.IsPathWithin(part, d.ID()) && selection.HasPanelPath(b, part) {
 			return true
 		}
 		return slices.ContainsFunc(d.Owned, func(o state.OwnedPath) bool {
 			hasFiles := o.Lasting == nil || o.Lasting.Files > 0
-			return hasFiles && (isNamed(d.InnerID(o.Path)) || state.Within(d.InnerID(o.Path), part))
+			return hasFiles && (isNamed(d.InnerID(o.Path)) || state.IsPathWithin(d.InnerID(o.Path), part))
 		})
 	})
 }
@@ -123,20 +123,20 @@ func hasPart(b *state.Backup, part string) bool {
 // restoreFromOtherBackupRemedy returns a remedy with the command that restores the requested parts from b, which has
 // them.
 func (p *Finder) restoreFromOtherBackupRemedy(b *state.Backup) string {
-	return fmt.Sprintf("Backup %s (%s old) has it: %s", b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), p.Command(b.ID, ""))
+	return fmt.Sprintf("Backup %s (%s old) has it: %s", b.ID, words.Span(p.In.Now.Sub(b.TakenAt)), p.RestoreCommand(b.ID, ""))
 }
 
 // warnOfOlderBackupUsed warns that the plan uses the older backup b, because no newer backup has the requested parts.
 func (p *Finder) warnOfOlderBackupUsed(b *state.Backup) {
-	p.Hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", b.ID,
+	p.AddHazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", b.ID,
 		words.Span(p.In.Now.Sub(b.TakenAt)), words.List(p.requestedStoredNames()))
 }
 
 // hasAllRequestedData reports whether a manifest has all the containers and sources that -only names.
 func (p *Finder) hasAllRequestedData(b *state.Backup) bool {
-	b = p.Selectable(b)
+	b = p.WithSelectableSources(b)
 	return p.wasReadOnRequestedNodes(b) && !slices.ContainsFunc(p.requestedStoredNames(), func(part string) bool {
-		return !selection.IsObject(part) && !hasPart(b, part)
+		return !selection.SelectsSwarmObjects(part) && !hasPart(b, part)
 	})
 }
 
@@ -152,7 +152,7 @@ func (p *Finder) latestWithRequestedData() (*lineage.Candidate, string) {
 		return c, why
 	}
 	p.warnOfOlderBackupUsed(last.Backup)
-	return p.FirstCopy(last), ""
+	return p.CompletedUsableCopy(last), ""
 }
 
 // WithAlternativeBackupRemedy returns u, the refusal to restore from b. If b lacks containers or sources that -only
@@ -174,7 +174,7 @@ func (p *Finder) containingSourceID(id string) string {
 			return id
 		}
 		for _, d := range b.Data {
-			if d.Path = d.Subject(); d.Found && applications.MayBeDivided(d) && strings.HasPrefix(id, d.ID()+"/") {
+			if d.Path = d.Subject(); d.Found && applications.MayHoldSeveralApplications(d) && strings.HasPrefix(id, d.ID()+"/") {
 				stored = d.ID()
 			}
 		}
@@ -196,7 +196,7 @@ func (p *Finder) isSuspectOnlyForOtherPaths(b *state.Backup, id string) bool {
 	return !slices.ContainsFunc(shrunk, func(o state.OwnedPath) bool {
 		lost := d.Subject() + "/" + o.Path
 		return slices.ContainsFunc(named, func(name string) bool {
-			return state.Within(name, lost) || state.Within(lost, name)
+			return state.IsPathWithin(name, lost) || state.IsPathWithin(lost, name)
 		})
 	})
 }
@@ -220,21 +220,21 @@ func (p *Finder) latestForRollback() (*lineage.Candidate, string) {
 		block := p.Cluster.Declared.Backup(b.Backup)
 		return block != nil && len(block.Data) > 0
 	}
-	good := func(takes lineage.Want) lineage.Want {
+	good := func(takes lineage.BackupPredicate) lineage.BackupPredicate {
 		return func(b *state.Backup) bool { return takes(b) && len(p.untrustedSourceIDs(b)) == 0 }
 	}
 	c, why := p.selectLatest(p.selector, good(takesApplications), takesApplications, good(takesData), takesData)
 	if c == nil && why == "" {
 		return p.NewestBackup(false)
 	}
-	return p.FirstCopy(c), why
+	return p.CompletedUsableCopy(c), why
 }
 
 // untrustedSourceIDs returns the IDs of the named applications' sources that are missing or not trusted in a backup.
 func (p *Finder) untrustedSourceIDs(b *state.Backup) (ids []string) {
-	for _, held := range p.Selectable(b).Data {
+	for _, held := range p.WithSelectableSources(b).Data {
 		isOthersLoss := b.Grade(held.ID()) == state.GradeSuspect && held.For(p.WantsApplication).Grade().IsTrusted()
-		if b.Grade(held.ID()).IsTrusted() || isOthersLoss || state.NamedBy(p.In.Exclude, held.ID()) {
+		if b.Grade(held.ID()).IsTrusted() || isOthersLoss || state.AnyPatternMatches(p.In.Exclude, held.ID()) {
 			continue
 		}
 		place, _ := p.Cluster.Locator.PlaceOf(b, held) // A manifest does not name the applications of a declared source.

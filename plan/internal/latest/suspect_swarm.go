@@ -13,8 +13,8 @@ import (
 
 // NewestUsableForSources returns the newest regular or quick backup that satisfies has, or nil. Unlike NewestUsable, it
 // accepts a backup whose swarm state is suspect, because the copies of single sources in such a backup may be good.
-func (p *Finder) NewestUsableForSources(has lineage.Want) *lineage.Candidate {
-	return p.sourceSelector.Likeliest(func(b *state.Backup) bool { return isRegularOrQuick(b) && has(b) })
+func (p *Finder) NewestUsableForSources(has lineage.BackupPredicate) *lineage.Candidate {
+	return p.sourceSelector.NewestOnLikeliestBranch(func(b *state.Backup) bool { return isRegularOrQuick(b) && has(b) })
 }
 
 // isRegularOrQuick reports whether b is a regular or quick backup, as opposed to a safety copy or another special kind.
@@ -28,7 +28,7 @@ func (p *Finder) isSuspectInAllRepositories(id string) bool {
 	for _, r := range p.Cluster.Observed.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if b.ID == id && (len(b.Suspect) == 0 || lineage.Fault(b, p.In.Now) == "") {
+			if b.ID == id && (len(b.Suspect) == 0 || lineage.UnusableReason(b, p.In.Now) == "") {
 				return false
 			}
 			isListed = isListed || b.ID == id
@@ -42,14 +42,14 @@ func (p *Finder) isSuspectInAllRepositories(id string) bool {
 // single point in time.
 func (p *Finder) withCopiesFromLaterSuspectBackups(c *lineage.Candidate) *lineage.Candidate {
 	isSuspect := func(o lineage.Candidate) bool { return len(o.Backup.Suspect) > 0 }
-	if p.RollsBack() || !slices.ContainsFunc(p.selector.Later(c.Backup), isSuspect) {
+	if p.IsRollback() || !slices.ContainsFunc(p.selector.BackupsAfter(c.Backup), isSuspect) {
 		return c
 	}
 	b := *c.Backup
 	b.Data = slices.Clone(b.Data)
-	restoresServices := p.WantsPart(selection.PartSwarm) || slices.ContainsFunc(p.In.Only, selection.IsObject)
+	restoresServices := p.WantsPart(selection.PartSwarm) || slices.ContainsFunc(p.In.Only, selection.SelectsSwarmObjects)
 	for i, d := range b.Data {
-		later := p.sourceSelector.Likeliest(func(o *state.Backup) bool {
+		later := p.sourceSelector.NewestOnLikeliestBranch(func(o *state.Backup) bool {
 			if !isRegularOrQuick(o) || !o.Holds(d.ID()) {
 				return false
 			}
@@ -59,7 +59,7 @@ func (p *Finder) withCopiesFromLaterSuspectBackups(c *lineage.Candidate) *lineag
 			}
 			return p.isSuspectInAllRepositories(o.ID) && (!restoresServices || ranSameImages(c.Backup, o, d))
 		})
-		if later != nil && p.Unreadable(later) == "" {
+		if later != nil && p.DecryptionProblem(later) == "" {
 			replaceCopy(&b, &b.Data[i], later.Backup)
 		}
 	}

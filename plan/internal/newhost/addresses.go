@@ -70,9 +70,9 @@ func suggestInterfaceSetting(h *state.Host, attribute, former string, isSeparate
 	return fmt.Sprintf("%s = %q", attribute, value)
 }
 
-// LackedAddress returns a Difference if the cluster block's listen_addr or data_path_addr names an address or interface
+// CheckDeclaredAddresses returns a Difference if the cluster block's listen_addr or data_path_addr names an address or interface
 // that the host does not have, and nil otherwise.
-func LackedAddress(c schema.Cluster, h *state.Host) *Difference {
+func CheckDeclaredAddresses(c schema.Cluster, h *state.Host) *Difference {
 	for _, setting := range [][2]string{{"listen_addr", c.ListenAddr}, {"data_path_addr", c.DataPathAddr}} {
 		name, wanted := setting[0], state.HostOf(setting[1])
 		mayBeForwarded := name == "data_path_addr" && wanted == h.Address
@@ -95,10 +95,10 @@ func LackedAddress(c schema.Cluster, h *state.Host) *Difference {
 // networkCardNamePattern matches the names that Linux gives to network cards. Docker ignores tunnels, bridges and VLANs.
 var networkCardNamePattern = regexp.MustCompile(`^(eth|en|wl)\w+$`)
 
-// AmbiguousAddress returns a Difference if Docker can't choose an address to initialize a swarm on a host, and nil
+// CheckAddressIsUnambiguous returns a Difference if Docker can't choose an address to initialize a swarm on a host, and nil
 // otherwise. If the host does not have the address that it advertises, as behind a NAT, Docker needs either a listen
 // address or exactly one address on the network cards.
-func AmbiguousAddress(c schema.Cluster, h *state.Host) *Difference {
+func CheckAddressIsUnambiguous(c schema.Cluster, h *state.Host) *Difference {
 	declared := net.ParseIP(h.Address)
 	isOwn := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool {
 		return declared.Equal(net.ParseIP(a.Address()))

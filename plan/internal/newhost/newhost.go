@@ -39,10 +39,10 @@ func (s Succession) Differences() (list []Difference) {
 	}
 	found := []*Difference{s.checkDataRootMounts(), s.checkPortConflicts()}
 	if s.HasData {
-		found = append(found, OtherOwners(s.Old, s.Host))
+		found = append(found, CheckUserNamespaceRemap(s.Old, s.Host))
 	}
 	if s.Host.Fresh() { // A member of the swarm keeps its addresses.
-		found = append(found, LackedAddress(s.Cluster, s.Host), s.checkPublicAddress(), s.checkListenAddress(),
+		found = append(found, CheckDeclaredAddresses(s.Cluster, s.Host), s.checkPublicAddress(), s.checkListenAddress(),
 			s.checkDataPathAddress(), s.checkBridgeAddressSettings())
 	}
 	for _, d := range found {
@@ -53,9 +53,9 @@ func (s Succession) Differences() (list []Difference) {
 	return list
 }
 
-// OtherOwners returns a Difference if the host has other userns-remap settings than the old node, so that restored
+// CheckUserNamespaceRemap returns a Difference if the host has other userns-remap settings than the old node, so that restored
 // files would belong to other users inside containers. It returns nil if the settings match or are not known.
-func OtherOwners(old state.BackupNode, h *state.Host) *Difference {
+func CheckUserNamespaceRemap(old state.BackupNode, h *state.Host) *Difference {
 	was, now := old.Setup, h.Setup()
 	if was.DataRoot == "" || now.DataRoot == "" || h.IsSandbox {
 		return nil
@@ -124,7 +124,7 @@ func (s Succession) checkDataRootMounts() *Difference {
 	var users []string
 	isOnlyRead := true // Read-only mounts, as a monitoring agent has them, must not block a recovery.
 	isInRoot := func(m state.DataMount) bool {
-		isIn := state.Within(m.Directory(), was)
+		isIn := state.IsPathWithin(m.Directory(), was)
 		isOnlyRead = isOnlyRead && (!isIn || m.ReadOnly)
 		return isIn
 	}

@@ -23,27 +23,27 @@ func crashes(n *cluster.Node) *cluster.Unmet {
 
 // cantStart refuses a new cluster on an engine whose failure the recovery does not remove: state would be
 // replaced, and all other managers stopped, before that shows. Nobody can try by hand what a recovery holds.
-func cantStart(n *cluster.Node, code string, goal cluster.Goal, removes ...cluster.Origin) *cluster.Unmet {
+func cantStart(n *cluster.Node, code string, goal cluster.Goal, removes ...cluster.FailureOrigin) *cluster.Unmet {
 	d := n.Diagnosis()
-	isPast := !d.Crashed || !d.Lasts() && n.State.State == cluster.NodeEmpty // nothing is replaced on an empty host
+	isPast := !d.Crashed || !d.IsPersistent() && n.State.State == cluster.NodeEmpty // nothing is replaced on an empty host
 	if isPast || slices.Contains(removes, d.Origin) || n.FencedBy() != "" {
 		return nil
 	}
 	u := crashes(n)
 	u.Code, u.About = code, goal
-	if !d.Lasts() {
+	if !d.IsPersistent() {
 		u.Reason += " It has not been started since, so nothing is replaced yet."
 		return u
 	}
 	u.Reason += " The recovery would not fix that problem, so nothing is replaced."
-	if d.Repair == cluster.FixByHand && d.Origin == cluster.OfObjects {
+	if d.Repair == cluster.FixByHand && d.Origin == cluster.CausedBySwarmObjects {
 		u.Remedy = "To go back to a backup: requeen plan -restore=latest"
 	}
 	return u
 }
 
 // needsHand reports whether an engine is not tried again. One that a recovery holds can't be tried by hand.
-func needsHand(n *cluster.Node) bool { return n.Diagnosis().NeedsHand() && n.FencedBy() == "" }
+func needsHand(n *cluster.Node) bool { return n.Diagnosis().NeedsManualRepair() && n.FencedBy() == "" }
 
 func hasDamagedFile(n *cluster.Node) bool { return n.Diagnosis().Repair == cluster.SetAsideFile }
 
@@ -59,12 +59,12 @@ func (p *strategyBase) setAsideFiles(id int, list ...*cluster.Node) {
 			s.SetAside = map[string]string{}
 		}
 		s.SetAside[name] = d.File
-		s.Reason += fmt.Sprintf(" First sets %s on %s aside, without deleting it: it is damaged, and holds %s.", d.File, name, d.Holds)
+		s.Reason += fmt.Sprintf(" First sets %s on %s aside, without deleting it: it is damaged, and holds %s.", d.File, name, d.FileContent)
 		if n.Host.Service.Runs() {
 			s.Risk = document.Interrupts
 		}
-		if d.Loss != "" {
-			p.Hazard(diag.EngineFileLost, id, name, "%s starts without its damaged %s. %s", name, d.File, d.Loss)
+		if d.LostWithFile != "" {
+			p.AddHazard(diag.EngineFileLost, id, name, "%s starts without its damaged %s. %s", name, d.File, d.LostWithFile)
 		}
 	}
 }
@@ -82,25 +82,25 @@ func (p *Planner) bringIn(n *cluster.Node) {
 	sealed := n.Host.SwarmDir.HasRaft && cluster.NeedsUnlockKey(p.Cluster.Observed, n)
 	if u := p.staysAway(n); u != nil {
 		u.About, u.Node = goal, name
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 		return
 	}
 	switch {
 	case starts && !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowStart):
-		p.Unmet(notAllowedBack(n, schema.AllowStart, name+"'s engine is "+string(n.State.State)+". Starting it would bring "+name+" back", "systemctl restart "+n.Unit()+" there"))
+		p.AddUnmetGoal(notAllowedBack(n, schema.AllowStart, name+"'s engine is "+string(n.State.State)+". Starting it would bring "+name+" back", "systemctl restart "+n.Unit()+" there"))
 		return
 	case sealed && !cluster.AllowsRecovery(p.Cluster.Declared, schema.AllowUnlock):
-		p.Unmet(notAllowedBack(n, schema.AllowUnlock, name+" needs the unlock key to come back", "docker swarm unlock there"))
+		p.AddUnmetGoal(notAllowedBack(n, schema.AllowUnlock, name+" needs the unlock key to come back", "docker swarm unlock there"))
 		return
 	case sealed && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed):
-		p.Unmet(*p.hosts.NoKey(goal, n))
+		p.AddUnmetGoal(*p.hosts.MissingUnlockKeyGoal(goal, n))
 		return
 	}
 	if starts {
 		p.startAgain(n)
 	}
 	if sealed {
-		p.Add(n, document.Step{Kind: document.Unlock, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.UnlockTimeout), Reason: words.Sentence(p.hosts.UnlockReason(name))})
+		p.AddNodeStep(n, document.Step{Kind: document.Unlock, Risk: document.Safe, TimeoutSeconds: draft.Seconds(hosts.UnlockTimeout), Reason: words.Sentence(p.hosts.UnlockStepReason(name))})
 	}
 	p.Cluster.Quorum.MarkBroughtBack(n)
 	n.Back = true
@@ -122,9 +122,9 @@ func (p *Planner) startAgain(n *cluster.Node) {
 			"but still has its complete state, and rejoins after the restart", name, lost)
 	}
 	if hasDamagedFile(n) {
-		why = fmt.Sprintf("Starts %s's engine again, which has failed with the message %q", name, n.Diagnosis().Words)
+		why = fmt.Sprintf("Starts %s's engine again, which has failed with the message %q", name, n.Diagnosis().EngineError)
 	}
-	p.setAsideFiles(p.Add(n, document.Step{Kind: document.Start, Risk: risk, TimeoutSeconds: draft.Seconds(hosts.StartTimeout), Reason: words.Sentence(why)}), n)
+	p.setAsideFiles(p.AddNodeStep(n, document.Step{Kind: document.Start, Risk: risk, TimeoutSeconds: draft.Seconds(hosts.StartTimeout), Reason: words.Sentence(why)}), n)
 }
 
 // staysAway says why a node can't be brought back as it is, nil where it can. A manager's
@@ -144,7 +144,7 @@ func (p *Planner) staysAway(n *cluster.Node) *cluster.Unmet {
 		return &cluster.Unmet{Code: diag.LeftoverStuck, Reason: fmt.Sprintf("%s keeps the engine of %s from "+
 			"starting, but no known recovery created that file.", words.List(n.Host.Service.Holds), name),
 			Remedy: "Find out where that file comes from. If nothing needs it, remove it, then plan again."}
-	case needsHand(n) && n.Diagnosis().Origin == cluster.OfHost:
+	case needsHand(n) && n.Diagnosis().Origin == cluster.CausedByHost:
 		return crashes(n)
 	case !n.Fenceable():
 		return &cluster.Unmet{Code: diag.NodeDiffers, Reason: fmt.Sprintf("%s's engine takes no part in the swarm, "+
@@ -184,4 +184,4 @@ func notAllowedBack(n *cluster.Node, word, what, byHand string) cluster.Unmet {
 		Remedy: fmt.Sprintf("To permit it, add %q to recovery { allow }, then plan again. Or do it by hand: %s", word, byHand)}
 }
 
-func goalBack(n *cluster.Node) cluster.Goal { return draft.GoalBack(n.Declared.Name) }
+func goalBack(n *cluster.Node) cluster.Goal { return draft.NodeRejoinedGoal(n.Declared.Name) }

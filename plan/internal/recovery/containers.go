@@ -59,7 +59,7 @@ func (p *containerImpact) endings(store *state.Store, replaced []string) []docum
 	var list []document.Ending
 	for _, n := range p.Cluster.Membership.Nodes {
 		for _, c := range n.Host.Containers {
-			e := document.Ending{Node: n.Declared.Name, Container: c.ID, Name: c.Name, Service: c.ServiceName, Task: c.TaskID, Running: hosts.IsUp(c), Restarts: services[c.ServiceID]}
+			e := document.Ending{Node: n.Declared.Name, Container: c.ID, Name: c.Name, Service: c.ServiceName, Task: c.TaskID, Running: hosts.IsContainerUp(c), Restarts: services[c.ServiceID]}
 			t, known := tasks[c.TaskID]
 			switch {
 			case !known || t.NodeID != n.NodeID() || slices.Contains(replaced, c.ServiceName):
@@ -104,10 +104,10 @@ func (p *containerImpact) endingHazards(step int, list []document.Ending) {
 		}
 	}
 	if len(hosts) > 0 {
-		p.Hazard(diag.ContainersEnd, step, "", "The new cluster stops these containers. %s", strings.Join(hosts, ". "))
+		p.AddHazard(diag.ContainersEnd, step, "", "The new cluster stops these containers. %s", strings.Join(hosts, ". "))
 	}
 	if volumes > 0 {
-		p.Hazard(diag.VolumesKept, step, "", "%s of removed containers %s kept: %s", words.Count(volumes, "anonymous volume", "anonymous volumes"), words.Plural(volumes, "is", "are"), words.Some(of))
+		p.AddHazard(diag.VolumesKept, step, "", "%s of removed containers %s kept: %s", words.Count(volumes, "anonymous volume", "anonymous volumes"), words.Plural(volumes, "is", "are"), words.Some(of))
 	}
 }
 
@@ -170,7 +170,7 @@ func (p *containerImpact) repeatHazards(step int, store *state.Store) {
 		parts = append(parts, fmt.Sprintf("%s unfinished service %s (%s)", one(len(updates)), words.Plural(len(updates), "update continues", "updates continue"), words.Some(words.Quoted(updates))))
 	}
 	if len(parts) > 0 {
-		p.Hazard(diag.WorkRepeats, step, "", "%s", strings.Join(parts, ". "))
+		p.AddHazard(diag.WorkRepeats, step, "", "%s", strings.Join(parts, ". "))
 	}
 }
 
@@ -204,14 +204,14 @@ func (p *containerImpact) serviceHazards(step int, store *state.Store) {
 		}.AsTask(document.TaskOptional, "docker service scale "+name+"=1"))
 	}
 	if len(global) > 0 {
-		p.Hazard(diag.WorkRepeats, step, "", "%s had ended, but a global service may run again on every node", restore.Services(global))
+		p.AddHazard(diag.WorkRepeats, step, "", "%s had ended, but a global service may run again on every node", restore.Services(global))
 	}
 	if len(periodic) > 0 {
-		p.Hazard(diag.WorkRepeats, step, "", "%s may run again before the restart delay has passed",
+		p.AddHazard(diag.WorkRepeats, step, "", "%s may run again before the restart delay has passed",
 			restore.Services(periodic))
 	}
 	if len(retried) > 0 {
-		p.Hazard(diag.WorkRepeats, step, "", "%s had stopped, and may start again", restore.Services(retried))
+		p.AddHazard(diag.WorkRepeats, step, "", "%s had stopped, and may start again", restore.Services(retried))
 	}
 }
 
@@ -251,7 +251,7 @@ func (p *containerImpact) sharedHazards(step int, store *state.Store) {
 			}
 		}
 		if len(places) > 0 {
-			p.Hazard(diag.SharedMounts, step, n.Declared.Name, "%s can't be reached and may still be running. Its containers may write to the same places as their replacements: %s", n.Declared.Name, words.Some(places))
+			p.AddHazard(diag.SharedMounts, step, n.Declared.Name, "%s can't be reached and may still be running. Its containers may write to the same places as their replacements: %s", n.Declared.Name, words.Some(places))
 		}
 	}
 }
@@ -295,10 +295,10 @@ func (p *containerImpact) unknownContainers(step int, store *state.Store) {
 	}
 	switch {
 	case store == nil:
-		p.Hazard(diag.ContainersUnknown, step, "", "The tasks of the recovered swarm could not be read from this "+
+		p.AddHazard(diag.ContainersUnknown, step, "", "The tasks of the recovered swarm could not be read from this "+
 			"machine, so it is not known yet which containers will stop")
 	case len(hosts) > 0:
-		p.Hazard(diag.ContainersUnknown, step, "", "%s could not be checked, "+
+		p.AddHazard(diag.ContainersUnknown, step, "", "%s could not be checked, "+
 			"so the new cluster may stop containers that this plan does not list", words.List(hosts))
 	}
 }

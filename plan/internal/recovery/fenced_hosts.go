@@ -97,7 +97,7 @@ func (p *strategyBase) recoveryBlockingMostManagers() string {
 func (p *strategyBase) reportManagerStaysBlocked(n *cluster.Node, reason, remedy string) {
 	said := func(u cluster.Unmet) bool { return u.Code == diag.LeftoverStuck && u.Node == n.Declared.Name }
 	if !slices.ContainsFunc(p.Plan.Unmet, said) {
-		p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
 			Reason: reason, Remedy: remedy})
 	}
 }
@@ -118,19 +118,19 @@ func spanSeveralEpochs(list []*cluster.Node) bool {
 	return len(seen) > 1
 }
 
-// HoldsOneOfTwo reports whether the swarm's history has forked, and a host holds one of the competing versions. The
+// HasCompetingSwarmVersions reports whether the swarm's history has forked, and a host holds one of the competing versions. The
 // managers of a single version may be a quorum, for example if each of two managers was forced into a new cluster while
 // the other was unreachable.
 //
 // A version that exists only in backups counts while no swarm answers, because its hosts may be running but
 // unreachable. It no longer counts once it has made no backup for a long time.
-func (p *strategyBase) HoldsOneOfTwo() bool {
+func (p *strategyBase) HasCompetingSwarmVersions() bool {
 	l, cut := p.Cluster.Recoveries.Lineage(), p.Cluster.Recoveries.Interrupted()
 	var held, others []string
-	for _, epoch := range l.Newest() {
+	for _, epoch := range l.NewestEpochs() {
 		switch {
 		case cut[epoch]:
-		case len(l[epoch].Holders) > 0:
+		case len(l[epoch].LogHolders) > 0:
 			held = append(held, epoch)
 		default:
 			others = append(others, epoch)
@@ -139,14 +139,14 @@ func (p *strategyBase) HoldsOneOfTwo() bool {
 	if len(held) != 1 || p.Cluster.Observed.Swarm != nil {
 		return len(held) > 1
 	}
-	return slices.ContainsFunc(others, func(epoch string) bool { return !l.Outlived(epoch, held[0]) })
+	return slices.ContainsFunc(others, func(epoch string) bool { return !l.IsOutlivedBy(epoch, held[0]) })
 }
 
 // isNewestEpochOnAnyHost reports whether any host is in one of the swarm's newest epochs. If not, those epochs are
 // known only from backups.
 func (p *strategyBase) isNewestEpochOnAnyHost() bool {
 	l := p.Cluster.Recoveries.Lineage()
-	return slices.ContainsFunc(l.Newest(), func(epoch string) bool { return l[epoch].Shown })
+	return slices.ContainsFunc(l.NewestEpochs(), func(epoch string) bool { return l[epoch].HasObservedHost })
 }
 
 // reportForkedHistory reports whether the swarm's history has forked into several versions. If so, it adds an unmet
@@ -154,12 +154,12 @@ func (p *strategyBase) isNewestEpochOnAnyHost() bool {
 func (p *strategyBase) reportForkedHistory() bool {
 	l := p.Cluster.Recoveries.Lineage()
 	var seen []string
-	for _, epoch := range l.Newest() {
-		on := "in " + l[epoch].Where
-		if names := l[epoch].Holders; len(names) > 0 {
+	for _, epoch := range l.NewestEpochs() {
+		on := "in " + l[epoch].SeenIn
+		if names := l[epoch].LogHolders; len(names) > 0 {
 			on = "on " + words.List(names)
-		} else if l[epoch].Shown {
-			on = "on " + l[epoch].Where
+		} else if l[epoch].HasObservedHost {
+			on = "on " + l[epoch].SeenIn
 		}
 		seen = append(seen, cluster.EpochName(epoch)+" "+on)
 	}
@@ -178,7 +178,7 @@ func (p *strategyBase) reportForkedHistory() bool {
 	if !p.isNewestEpochOnAnyHost() {
 		remedy += " If none of them runs anywhere: requeen plan -restore=latest"
 	}
-	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(),
+	p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: p.LeaderGoal(),
 		Reason: words.Sentence(reason + strings.Join(seen, "; ")), Remedy: remedy})
 	return true
 }
@@ -195,7 +195,7 @@ func (p *strategyBase) survivorsOfNewestEpoch(list []*cluster.Node) ([]*cluster.
 		return nil, false
 	}
 	l := p.Cluster.Recoveries.Lineage()
-	newest := l.Newest()
+	newest := l.NewestEpochs()
 	var kept []*cluster.Node
 	for _, n := range list {
 		epoch, known := n.Epoch()
@@ -205,8 +205,8 @@ func (p *strategyBase) survivorsOfNewestEpoch(list []*cluster.Node) ([]*cluster.
 		}
 		h := document.Hazard{Code: diag.SurvivorBehind, Node: n.Declared.Name, Remedy: diag.Remedy(diag.SurvivorBehind),
 			Text: fmt.Sprintf("%s has only old state, from %s, and can't be used: %s is from %s.",
-				n.Declared.Name, cluster.EpochName(epoch), l[newest[0]].Where, cluster.EpochName(newest[0]))}
-		if !l[newest[0]].Shown {
+				n.Declared.Name, cluster.EpochName(epoch), l[newest[0]].SeenIn, cluster.EpochName(newest[0]))}
+		if !l[newest[0]].HasObservedHost {
 			h.Remedy = "Approve this if the swarm was really recovered then. If that recovery was only a trial " +
 				"on other machines, move its backups out of the repository, then plan again."
 		}

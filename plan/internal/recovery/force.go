@@ -27,11 +27,11 @@ func (p *forceStrategy) rungForce(list []*cluster.Node) {
 		return
 	}
 	if best.Host.SwarmDir.Locked && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed) {
-		p.Unmet(*p.hosts.NoKey(p.GoalLeader(), best))
+		p.AddUnmetGoal(*p.hosts.MissingUnlockKeyGoal(p.LeaderGoal(), best))
 		return
 	}
 	if u := p.notReadyToForce(best); u != nil {
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 		return
 	}
 	log := best.Host.SwarmDir.Raft
@@ -82,7 +82,7 @@ func (p *forceStrategy) holdSurvivor() {
 	best := p.takeover.newLeader
 	s := p.addRecoveryStep(best, document.Hold, document.Interrupts, holdTimeout, "The quorum can't come back (%s). %s has the newest state that is left (%s). Stops its engine until the new cluster is made",
 		p.gone(), best.Declared.Name, position(best.Host.SwarmDir.Raft))
-	p.hosts.OthersEnd(s.ID, best)
+	p.hosts.WarnOfSurvivorContainers(s.ID, best)
 }
 
 func (p *forceStrategy) saveSurvivor() { p.takeover.addSafetyCopyStep(p.takeover.newLeader) }
@@ -100,7 +100,7 @@ func (p *forceStrategy) startAndInit() {
 		p.addRecoveryStep(target, document.Start, document.Safe, hosts.StartTimeout, "Continues recovery %s, which was interrupted. Starts %s's engine on its new swarm state", id, target.Declared.Name)
 	}
 	s := p.addRecoveryStep(target, document.Init, document.Destructive, initTimeout, "%s", p.takeover.describeClusterInit(target))
-	p.Hazard(diag.StateReplaced, s.ID, target.Declared.Name, "Recovery %s was interrupted on %s. This plan makes its new cluster now", id, target.Declared.Name)
+	p.AddHazard(diag.StateReplaced, s.ID, target.Declared.Name, "Recovery %s was interrupted on %s. This plan makes its new cluster now", id, target.Declared.Name)
 	p.takeover.unfencedHazards(s.ID)
 }
 
@@ -115,9 +115,9 @@ func (p *forceStrategy) endSwap() bool {
 		p.takeover.setClusterAddresses(r, n)
 		r.Expires = p.Plan.PlannedAt.Add(document.Expiry)
 		s := p.addRecoveryStep(n, document.Restore, document.Destructive, restoreTimeout, "Recovery %s was interrupted while it put the new swarm state in place on %s. Finishes that now. The old state is moved aside, not deleted", r.ID, name)
-		p.Hazard(diag.StateReplaced, s.ID, name, "Recovery %s was interrupted on %s. "+
+		p.AddHazard(diag.StateReplaced, s.ID, name, "Recovery %s was interrupted on %s. "+
 			"This plan now puts its new swarm state in place", r.ID, name)
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: name,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: p.LeaderGoal(), Node: name,
 			Reason: fmt.Sprintf("The state of %s can be read only after this plan has put it in place.", name),
 			Remedy: "Apply this plan, then plan again. The next plan makes the new cluster."})
 		return true
@@ -131,7 +131,7 @@ func (p *forceStrategy) endSwap() bool {
 func (p *forceStrategy) safetyRepository() string {
 	first := ""
 	for _, r := range p.Cluster.History.UsedRepositories() {
-		if p.CannotSign(r.Name) == "" {
+		if p.SigningProblem(r.Name) == "" {
 			return r.Name
 		}
 		first = cmp.Or(first, r.Name)
@@ -205,10 +205,10 @@ func (p *forceStrategy) heldSurvivor(n *cluster.Node) bool {
 // restoreApplications brings the applications back after a new cluster was made of a survivor.
 func (p *forceStrategy) restoreApplications() {
 	survivor := p.takeover.newLeader
-	if c := p.finder.FirstCopy(p.finder.NewestUsable(p.finder.ProtectsApplications)); c != nil {
-		p.restores.AfterForce(c, survivor, p.takeover.addRemainingNodes(c.Backup, survivor.Host.SwarmDir.Store))
+	if c := p.finder.CompletedUsableCopy(p.finder.NewestUsable(p.finder.IsFullApplicationBackup)); c != nil {
+		p.restores.PlanAfterForceNewCluster(c, survivor, p.takeover.addRemainingNodes(c.Backup, survivor.Host.SwarmDir.Store))
 	} else if store := survivor.Host.SwarmDir.Store; store != nil && len(store.Applications) > 0 {
-		p.restores.AwaitUnprotected(survivor, p.takeover.recoveredSwarm(&state.Backup{}, store))
+		p.restores.AwaitServicesWithoutBackup(survivor, p.takeover.recoveredSwarm(&state.Backup{}, store))
 	}
 }
 
@@ -235,24 +235,24 @@ func (p *forceStrategy) compared(list []*cluster.Node) {
 // stopped, nil where nothing has (safety rule 25): what shows only then costs the
 // containers that run there.
 func (p *forceStrategy) notReadyToForce(n *cluster.Node) *cluster.Unmet {
-	if u := cantStart(n, diag.NotHealthy, p.GoalLeader(), cluster.OfDirectory); u != nil && !p.Cluster.Recoveries.HasSwappedDirectory(n) {
+	if u := cantStart(n, diag.NotHealthy, p.LeaderGoal(), cluster.CausedBySwarmDirectory); u != nil && !p.Cluster.Recoveries.HasSwappedDirectory(n) {
 		return u
 	}
-	looks := []func(*cluster.Voter) cluster.Obstacle{hosts.NoClock, hosts.NoSwarmMode}
+	looks := []func(*cluster.Voter) cluster.Obstacle{hosts.ClockSkewObstacle, hosts.LiveRestoreObstacle}
 	if d := n.Host.SwarmDir; d.FreeBytes > 0 || d.TotalBytes > 0 {
-		looks = append(looks, hosts.NoRoom)
+		looks = append(looks, hosts.FreeSpaceObstacle)
 	}
 	if _, known := n.Host.SwarmDir.RootRoom(); known {
 		looks = append(looks, func(v *cluster.Voter) cluster.Obstacle { return v.Node.LacksRootRoom() })
 	}
 	for _, look := range looks {
 		if o := look(&cluster.Voter{Node: n}); o.Code != "" && !p.Cluster.Recoveries.HasSwappedDirectory(n) {
-			return &cluster.Unmet{Code: o.Code, About: p.GoalLeader(), Node: n.Declared.Name, Remedy: remedyThere(o.Code),
+			return &cluster.Unmet{Code: o.Code, About: p.LeaderGoal(), Node: n.Declared.Name, Remedy: remedyThere(o.Code),
 				Reason: words.Sentence(fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s, but that host %s. Its engine is not stopped until this is fixed", p.gone(), n.Declared.Name, o.Text))}
 		}
 	}
-	if m := cmp.Or(newhost.LackedAddress(p.Cluster.Declared.Cluster, &n.Host), newhost.AmbiguousAddress(p.Cluster.Declared.Cluster, &n.Host)); m != nil {
-		return &cluster.Unmet{Code: diag.HostUnfit, About: p.GoalLeader(), Node: n.Declared.Name, Reason: m.Reason, Remedy: m.Remedy}
+	if m := cmp.Or(newhost.CheckDeclaredAddresses(p.Cluster.Declared.Cluster, &n.Host), newhost.CheckAddressIsUnambiguous(p.Cluster.Declared.Cluster, &n.Host)); m != nil {
+		return &cluster.Unmet{Code: diag.HostUnfit, About: p.LeaderGoal(), Node: n.Declared.Name, Reason: m.Reason, Remedy: m.Remedy}
 	}
 	return p.withoutCertificate(n)
 }
@@ -271,7 +271,7 @@ func (p *forceStrategy) withoutCertificate(n *cluster.Node) *cluster.Unmet {
 	default:
 		return nil
 	}
-	return &cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: n.Declared.Name,
+	return &cluster.Unmet{Code: diag.NotHealthy, About: p.LeaderGoal(), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("%s has the swarm's state, but has lost its node certificate: %s.", n.Declared.Name, why),
 		Remedy: "If you have a copy of certificates/swarm-node.crt, put it back in " + n.Host.SwarmDir.Path + " on that host, then plan again. Otherwise restore a backup, which moves that state aside: " + p.restoreNewestCommand()}
 }

@@ -19,9 +19,9 @@ import (
 // withoutCrashed leaves out the nodes whose engines fail for a cause that a join does not remove.
 func (p *rejoinStrategy) withoutCrashed(list []*cluster.Node) []*cluster.Node {
 	return slices.DeleteFunc(list, func(n *cluster.Node) bool {
-		u := cantStart(n, diag.NodeDiffers, goalBack(n), cluster.OfDirectory, cluster.OfObjects)
-		if u != nil && !cluster.IsUnexpectedlyInactive(p.Cluster.Declared, n) { // of which StartAwayNodes says it
-			p.Unmet(*u)
+		u := cantStart(n, diag.NodeDiffers, goalBack(n), cluster.CausedBySwarmDirectory, cluster.CausedBySwarmObjects)
+		if u != nil && !cluster.IsUnexpectedlyInactive(p.Cluster.Declared, n) { // of which StartInactiveNodes says it
+			p.AddUnmetGoal(*u)
 		}
 		return u != nil
 	})
@@ -32,7 +32,7 @@ func (p *rejoinStrategy) withoutCrashed(list []*cluster.Node) []*cluster.Node {
 // swarm, and nodes that a recovered swarm refuses. Nodes that were never in it are
 // joined by hand so far.
 func (p *rejoinStrategy) grow() {
-	if !p.Cluster.Quorum.IsSwarmUsable() || p.IsBusy() {
+	if !p.Cluster.Quorum.IsSwarmUsable() || p.IsAnotherRunActive() {
 		return
 	}
 	list := lists.Filter(p.Cluster.Membership.Managers(), p.returns)
@@ -52,8 +52,8 @@ func (p *rejoinStrategy) grow() {
 		return
 	}
 	names := lists.Map(list, func(n *cluster.Node) string { return n.Declared.Name })
-	if len(names) > 0 && p.UpToRun(cluster.Goal{Value: words.List(names) + " back in the swarm"}) {
-		p.Busy = append(p.Busy, names...) // it may be the recovery itself that holds them
+	if len(names) > 0 && p.DeferToActiveRun(cluster.Goal{Value: words.List(names) + " back in the swarm"}) {
+		p.BusyNodes = append(p.BusyNodes, names...) // it may be the recovery itself that holds them
 		return
 	}
 	p.beginRecovery(document.RungGrow, "")
@@ -98,7 +98,7 @@ func (p *rejoinStrategy) withoutJoins(list []*cluster.Node) []*cluster.Node {
 		if n.IsManager() && p.Cluster.Quorum.VoterOf(n) != nil && !p.joinsAnew(n) {
 			return false
 		}
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goalBack(n), Node: n.Declared.Name, Remedy: remedy,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: goalBack(n), Node: n.Declared.Name, Remedy: remedy,
 			Reason: fmt.Sprintf("%s can join only when enough managers are up: %d of %d are, and %d are needed.",
 				n.Declared.Name, tally.Up, tally.Managers, tally.Needed())})
 		return true
@@ -164,7 +164,7 @@ func (p *rejoinStrategy) fencedMembers() {
 		if v == nil || id == "" || v.Up || p.returns(n) {
 			continue
 		}
-		p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
 			Reason: fmt.Sprintf("%s is a member of the swarm, but the interrupted recovery %s has moved its state "+
 				"aside. It can't continue as the same raft member.", n.Declared.Name, id),
 			Remedy: "Remove its entry, and the next plan lets it join again. Type on a manager: docker node demote " + p.Cluster.Membership.NodeArgument(v.Entry) + " && docker node rm --force " + p.Cluster.Membership.NodeArgument(v.Entry)})
@@ -177,7 +177,7 @@ func (p *rejoinStrategy) returns(n *cluster.Node) bool {
 	if n.Doubt != nil || !n.Fenceable() || len(n.Rivals) > 0 {
 		return false
 	}
-	if n.AwaitsVote() {
+	if n.AwaitsRaftAdmission() {
 		return false
 	}
 	if p.joinsAnew(n) {
@@ -202,7 +202,7 @@ func (p *rejoinStrategy) returns(n *cluster.Node) bool {
 		if n.Fresh() && slices.ContainsFunc(p.Cluster.Membership.OldEntries(n), cluster.IsVoter) {
 			return false // what it was counts for the quorum, and goes before it joins: see shape
 		}
-		if n.Fresh() && p.restores.Refill.Refills() {
+		if n.Fresh() && p.restores.Refill.RestoresBeforeJoin() {
 			return false // it gets its data before it joins: see shape
 		}
 		return h.Engine.Swarmless() || letGo(n)
@@ -342,7 +342,7 @@ func (p *rejoinStrategy) growWorker(n *cluster.Node) {
 // unjoinedWorkers returns the new workers that an interrupted recovery was still to join. Images and
 // constraints are planned for the nodes of the swarm, so they join first.
 func (p *rejoinStrategy) unjoinedWorkers() []*cluster.Node {
-	if p.restores.UnfinishedFrom() == nil || p.restores.Refill.Refills() {
+	if p.restores.UnfinishedRecoveryBackup() == nil || p.restores.Refill.RestoresBeforeJoin() {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(p.Cluster.Membership.Workers()), func(n *cluster.Node) bool { return !isNewWorker(n) })
@@ -351,8 +351,8 @@ func (p *rejoinStrategy) unjoinedWorkers() []*cluster.Node {
 // withLostEntries adds the entries of lost workers whose successors are in the swarm, where a
 // recovery was interrupted before it removed them. Their hostnames may differ.
 func (p *rejoinStrategy) withLostEntries(left map[*cluster.Node][]string) map[*cluster.Node][]string {
-	from := p.restores.UnfinishedFrom()
-	if from == nil || p.restores.Refill.ComesFirst() {
+	from := p.restores.UnfinishedRecoveryBackup()
+	if from == nil || p.restores.Refill.MustPrecedePendingRestores() {
 		return left
 	}
 	for _, f := range p.Cluster.Membership.FormerNodes(from.Backup, nil) {
@@ -390,7 +390,7 @@ func (p *rejoinStrategy) joinsAnew(n *cluster.Node) bool {
 // there, and a join that fails erases the swarm directory.
 func (p *strategyBase) full(v *cluster.Voter) bool {
 	d := v.Node.Host.SwarmDir
-	return (d.FreeBytes > 0 || d.TotalBytes > 0) && hosts.NoRoom(v).Code != ""
+	return (d.FreeBytes > 0 || d.TotalBytes > 0) && hosts.FreeSpaceObstacle(v).Code != ""
 }
 
 // damagedWords say why a manager is held whose state is useless; they take its name.
@@ -415,7 +415,7 @@ func (p *rejoinStrategy) deliverKey() {
 	}
 	leader := v.Node
 	if p.Sim.Margin().Spare < 0 {
-		p.Unmet(cluster.Unmet{Code: diag.KeyNotDelivered, About: cluster.Goal{Value: "the unlock key is saved"},
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.KeyNotDelivered, About: cluster.Goal{Value: "the unlock key is saved"},
 			Reason: "Recovery " + cut + " replaced the unlock key and was then interrupted. Only the running managers know the new key, and too few of them are up to continue.",
 			Remedy: "Bring the other managers back, then plan again. Until then, keep what this prints on a manager: docker swarm unlock-key"})
 		return
@@ -423,15 +423,15 @@ func (p *rejoinStrategy) deliverKey() {
 	if p.Plan.Recovery == nil {
 		p.beginRecovery(document.RungGrow, "").ID = cut
 	}
-	to, lacking := p.hosts.KeyTo()
+	to, lacking := p.hosts.UnlockKeyDestination()
 	if to == nil {
 		p.Plan.Recovery = p.onlyWithSteps()
-		p.Unmet(cluster.Unmet{Code: diag.KeyNotDelivered, About: cluster.Goal{Value: "the unlock key is saved"},
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.KeyNotDelivered, About: cluster.Goal{Value: "the unlock key is saved"},
 			Reason: words.Sentence("Recovery " + cut + " replaced the unlock key and was then interrupted. Only the running managers know the new key, and it can't be saved, because " + lacking),
 			Remedy: "Set recovery { unlock_key_to }, then apply. Until then, keep what this prints on a manager: docker swarm unlock-key"})
 		return
 	}
-	s := p.addRecoveryStep(leader, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout, "Saves the new unlock key. Recovery %s was interrupted before it did so, and only the running managers know the key. It %s", cut, hosts.KeyGoes(to))
+	s := p.addRecoveryStep(leader, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout, "Saves the new unlock key. Recovery %s was interrupted before it did so, and only the running managers know the key. It %s", cut, hosts.DescribeKeyDestination(to))
 	s.KeyTo = to
 }
 

@@ -19,7 +19,7 @@ import (
 // back.
 func (p *strategyBase) replaceOldNodeEntry(n *cluster.Node, old string) {
 	p.inheritNodeSettings(n, old)
-	p.Add(n, document.Step{
+	p.AddNodeStep(n, document.Step{
 		Kind:           document.RemoveNode,
 		Recovery:       p.Plan.Recovery.ID,
 		Risk:           document.Safe,
@@ -32,7 +32,7 @@ func (p *strategyBase) replaceOldNodeEntry(n *cluster.Node, old string) {
 // inheritNodeSettings adds a step that gives a node's new entry the declared labels and availability, or else those of
 // the old entry with the given ID.
 func (p *strategyBase) inheritNodeSettings(n *cluster.Node, old string) {
-	p.Add(n, document.Step{
+	p.AddNodeStep(n, document.Step{
 		Kind:           document.UpdateNode,
 		Recovery:       p.Plan.Recovery.ID,
 		Risk:           document.Safe,
@@ -82,7 +82,7 @@ func formerNodeID(n *cluster.Node, survivors []*cluster.Node) string {
 // applications can run. store is the swarm state from which the cluster is created, and may be nil. It returns the
 // resulting nodes and services.
 func (p *takeover) addRemainingNodes(b *state.Backup, store *state.Store) *data.Target {
-	p.BringsApplications = true
+	p.RestoresApplications = true
 	p.joinNewWorkers()
 	p.replaceLostNodes(b, store)
 	return p.recoveredSwarm(b, store)
@@ -91,7 +91,7 @@ func (p *takeover) addRemainingNodes(b *state.Backup, store *state.Store) *data.
 // joinNewWorkers adds the steps that join every declared worker that is not in a swarm yet.
 func (p *takeover) joinNewWorkers() {
 	for _, n := range p.Cluster.Membership.Workers() {
-		if isNewWorker(n) && !p.hosts.Joins(n.Declared.Name) {
+		if isNewWorker(n) && !p.hosts.HasJoinStep(n.Declared.Name) {
 			p.joinNewWorker(n)
 		}
 	}
@@ -106,7 +106,7 @@ func isNewWorker(n *cluster.Node) bool {
 func (p *strategyBase) joinNewWorker(n *cluster.Node) {
 	p.addRecoveryStep(n, document.Fence, document.Safe, holdTimeout,
 		"%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
-	p.Add(n, document.Step{
+	p.AddNodeStep(n, document.Step{
 		Kind:           document.Join,
 		Recovery:       p.Plan.Recovery.ID,
 		Risk:           document.Safe,
@@ -132,7 +132,7 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 	}
 	isNew := func(n *cluster.Node) bool {
 		isOnNode := func(s document.Step) bool { return s.Node == n.Declared.Name }
-		return p.nodeIDAfterRecovery(n, b) == data.NewID(n) && !has(document.UpdateNode, isOnNode)
+		return p.nodeIDAfterRecovery(n, b) == data.PlaceholderNodeID(n) && !has(document.UpdateNode, isOnNode)
 	}
 	for _, f := range p.Cluster.Locator.FormerNodesOfSwarm(b, store) {
 		n := f.Successor
@@ -145,7 +145,7 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 		case isNew(n):
 			p.replaceOldNodeEntry(n, f.NodeID)
 		default:
-			p.Add(n, document.Step{
+			p.AddNodeStep(n, document.Step{
 				Kind:           document.RemoveNode,
 				Recovery:       p.Plan.Recovery.ID,
 				Risk:           document.Safe,
@@ -160,7 +160,7 @@ func (p *takeover) replaceLostNodes(b *state.Backup, store *state.Store) {
 		hasInheritedID := p.Plan.Move != nil && p.nodeIDAfterRecovery(n, b) == b.NodeID
 		declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""
 		if declares && (isNew(n) || hasInheritedID) {
-			p.Add(n, document.Step{
+			p.AddNodeStep(n, document.Step{
 				Kind:           document.UpdateNode,
 				Recovery:       p.Plan.Recovery.ID,
 				Risk:           document.Safe,
@@ -189,7 +189,7 @@ func isNodeListedOrUnknown(store *state.Store, nodeID string) bool {
 // recoveredSwarm returns the nodes and services that the new cluster has after the steps planned so far. store is the
 // swarm state from which the cluster is created, or nil if it is not known.
 func (p *takeover) recoveredSwarm(b *state.Backup, store *state.Store) *data.Target {
-	d := &data.Target{Known: store != nil, Formers: p.Cluster.Locator.FormerNodesOfSwarm(b, store)}
+	d := &data.Target{ServicesKnown: store != nil, FormerNodes: p.Cluster.Locator.FormerNodesOfSwarm(b, store)}
 	for _, n := range p.Cluster.Membership.Nodes {
 		id := p.nodeIDAfterRecovery(n, b)
 		if id == "" {
@@ -207,9 +207,9 @@ func (p *takeover) recoveredSwarm(b *state.Backup, store *state.Store) *data.Tar
 	}
 	if store != nil {
 		d.Services = store.Applications
-		d.AddUnseen(store)
+		d.AddUnobservedNodes(store)
 	}
-	for _, f := range d.Formers {
+	for _, f := range d.FormerNodes {
 		if id := p.nodeIDAfterRecovery(f.Successor, b); id != "" {
 			d.AddSuccessor(p.Cluster.Observed, f, id, f.Successor.Host.Hostname)
 		}
@@ -259,7 +259,7 @@ func (p *takeover) nodeIDAfterRecovery(n *cluster.Node, b *state.Backup) string 
 	isTarget := n.Declared.Name == r.Node
 	switch {
 	case isTarget && r.FreshIdentity, p.joinsWithNewID(n):
-		return data.NewID(n)
+		return data.PlaceholderNodeID(n)
 	case isTarget && r.Rung == document.RungRestore:
 		return b.NodeID
 	}

@@ -18,7 +18,7 @@ import (
 // Planner adds the steps of a swarm recovery to a plan.
 type Planner struct {
 	*strategyBase
-	// hasReportedObstacle is set if ClimbLadder has added an unmet goal, which explains why the swarm is not fully
+	// hasReportedObstacle is set if PlanRecovery has added an unmet goal, which explains why the swarm is not fully
 	// recovered now.
 	hasReportedObstacle bool
 }
@@ -34,11 +34,11 @@ func NewPlanner(d *draft.Draft, finder *latest.Finder, checks *hosts.Checks, res
 	return &Planner{strategyBase: l}
 }
 
-// ClimbLadder plans the recovery of a swarm that has no leader. It chooses the least invasive strategy that works:
+// PlanRecovery plans the recovery of a swarm that has no leader. It chooses the least invasive strategy that works:
 // starting the existing managers, forcing a new cluster from a survivor, or restoring a backup. If none can be used
 // now, it adds unmet goals that explain why.
-func (p *Planner) ClimbLadder() {
-	if p.Cluster.Quorum.IsSwarmUsable() || p.Mended() || p.IsBusy() {
+func (p *Planner) PlanRecovery() {
+	if p.Cluster.Quorum.IsSwarmUsable() || p.StepsRestoreQuorum() || p.IsAnotherRunActive() {
 		return
 	}
 	before := len(p.Plan.Unmet)
@@ -70,7 +70,7 @@ func (p *Planner) ClimbLadder() {
 	if p.starting.rungStart() {
 		return
 	}
-	if p.reportUnknownDataRoots(p.GoalLeader()) || !p.confirmQuorumIsLost() {
+	if p.reportUnknownDataRoots(p.LeaderGoal()) || !p.confirmQuorumIsLost() {
 		return
 	}
 	list, one := p.survivorsOfNewestEpoch(p.Cluster.RaftLogs.ManagersWithUsableLogs())
@@ -78,7 +78,7 @@ func (p *Planner) ClimbLadder() {
 		return
 	}
 	if out, by := p.Cluster.RaftLogs.ManagerWithLostCommits(); out != nil {
-		p.Unmet(p.chooseState(out, by))
+		p.AddUnmetGoal(p.chooseState(out, by))
 		return
 	}
 	if len(list) == 0 || p.prefersBackupTo(list[0]) {
@@ -92,7 +92,7 @@ func (p *Planner) ClimbLadder() {
 
 // reportUnknownCondition adds an unmet goal for the first known reason why the swarm's condition can't be determined.
 func (p *Planner) reportUnknownCondition() {
-	if p.reportUnknownDataRoots(p.GoalLeader()) || p.reportInterruptedRestore() {
+	if p.reportUnknownDataRoots(p.LeaderGoal()) || p.reportInterruptedRestore() {
 		return
 	}
 	if p.Cluster.RaftLogs.AreAllLost() && p.reportUnreadableRaftLogs() {
@@ -111,9 +111,9 @@ func (p *Planner) prefersBackupTo(survivor *cluster.Node) bool {
 	return log.Damage != nil && p.backupBeyond(log) != nil
 }
 
-// FinishStart completes a recovery that starts or unlocks the existing managers. It adds the steps that start the
+// StartWorkersAndAwaitServices completes a recovery that starts or unlocks the existing managers. It adds the steps that start the
 // stopped workers and wait for the services.
-func (p *Planner) FinishStart() {
+func (p *Planner) StartWorkersAndAwaitServices() {
 	if r := p.Plan.Recovery; r == nil || r.Rung != document.RungStart || p.Sim.Margin().Spare < 0 {
 		return
 	}
@@ -125,20 +125,20 @@ func (p *Planner) FinishStart() {
 	for _, n := range p.Cluster.Membership.Workers() {
 		switch {
 		case !n.Declared.Connection.None && (n.State.State == cluster.NodeUnknown || n.State.State == cluster.NodeDamaged):
-			p.Hazard(diag.ServiceWontRun, 0, n.Declared.Name,
+			p.AddHazard(diag.ServiceWontRun, 0, n.Declared.Name,
 				"%s is not started, so services that need that node or its data may not run: %s", n.Declared.Name,
 				n.State.Reason)
 		case isStoppedWorker(n) && isNodeListedOrUnknown(store, n.NodeID()):
 			p.bringIn(n)
 		}
 	}
-	p.restores.AfterStart(through, store)
+	p.restores.PlanAfterManagersStart(through, store)
 }
 
-// RestoreAsked plans the restore of the swarm that the operator has requested with -restore. If the swarm is healthy,
+// PlanRequestedRestore plans the restore of the swarm that the operator has requested with -restore. If the swarm is healthy,
 // this rolls it back to the time of the backup.
-func (p *Planner) RestoreAsked() {
-	if p.IsBusy() {
+func (p *Planner) PlanRequestedRestore() {
+	if p.IsAnotherRunActive() {
 		return
 	}
 	goal := cluster.RestoreGoal(p.In.Restore)
@@ -147,36 +147,36 @@ func (p *Planner) RestoreAsked() {
 		if p.In.Onto != "" && p.In.Onto != name {
 			onto = p.In.Onto
 		}
-		p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goal, Node: name,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.LeftoverStuck, About: goal, Node: name,
 			Reason: fmt.Sprintf("Recovery %s was interrupted after it had replaced a manager's state, and %s waits for it. "+
 				"It must be finished before another one can start.", id, name),
 			Remedy: fmt.Sprintf("Finish it first: requeen apply, without -restore. Then plan this restore again. "+
 				"If Docker does not start on %[1]s any more, switch %[1]s off instead, "+
-				"and restore on another manager: %[2]s", name, p.finder.Command(p.In.Restore, onto))})
+				"and restore on another manager: %[2]s", name, p.finder.RestoreCommand(p.In.Restore, onto))})
 		return
 	}
 	if p.reportUnknownDataRoots(goal) {
 		return
 	}
-	if p.In.Restore == "latest" && p.finder.RefusesClock(goal) {
+	if p.In.Restore == "latest" && p.finder.RefuseIfClockIsBehind(goal) {
 		return
 	}
-	c, why := p.finder.AskedBackup()
+	c, why := p.finder.RequestedBackup()
 	if c == nil {
-		p.Unmet(p.finder.NoBackup(goal, why))
+		p.AddUnmetGoal(p.finder.NoBackupGoal(goal, why))
 		return
 	}
-	if p.finder.RefusesPartial(goal, c.Backup, nil) {
+	if p.finder.RefuseIfBackupIsPartial(goal, c.Backup, nil) {
 		return
 	}
-	c = p.restores.WithNewer(c)
+	c = p.restores.WithNewerPartialBackups(c)
 	target := p.restoring.checkRestoreAndPickManager(c, "You asked to restore backup "+c.Backup.ID)
 	if target == nil {
 		return
 	}
 	for _, v := range p.Cluster.Quorum.Voters {
 		if v.Up && (v.Node == nil || v.Node != target && !v.Node.Fenceable()) {
-			p.Unmet(cluster.Unmet{Code: diag.UndeclaredManager, About: goal,
+			p.AddUnmetGoal(cluster.Unmet{Code: diag.UndeclaredManager, About: goal,
 				Reason: fmt.Sprintf("Manager %s is up, and requeen can't stop it. "+
 					"After the restore there would be two swarms with the same ID.", v.Label()),
 				Remedy: "Declare it with a connection, or demote and remove it. Then plan again."})
@@ -187,9 +187,9 @@ func (p *Planner) RestoreAsked() {
 	p.restoring.restoreSteps(c, target)
 }
 
-// ReportSwarmMadeAnew adds an unmet goal if the running swarm was created after one of its own backups was taken. That
+// ReportRecreatedSwarm adds an unmet goal if the running swarm was created after one of its own backups was taken. That
 // happens when a manager loses its raft log but keeps its certificates: it then starts an empty swarm with the same ID.
-func (p *Planner) ReportSwarmMadeAnew() {
+func (p *Planner) ReportRecreatedSwarm() {
 	if !p.Cluster.Quorum.IsSwarmUsable() {
 		return
 	}
@@ -198,7 +198,7 @@ func (p *Planner) ReportSwarmMadeAnew() {
 	if c == nil || !s.CreatedAt.After(c.Backup.TakenAt.Add(cluster.MaxSkew)) {
 		return
 	}
-	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: cluster.Goal{Value: "the swarm holds what it held before"},
+	p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: cluster.Goal{Value: "the swarm holds what it held before"},
 		Reason: fmt.Sprintf("The swarm has the same ID as in backup %s, but it is a new one%s. "+
 			"That happens when a manager starts without its raft log.", c.Backup.ID, cluster.BegunWords(p.Cluster.Observed)),
 		Remedy: "To restore the old swarm and keep the current application data: requeen plan -only=swarm -restore=latest. " +
@@ -206,17 +206,17 @@ func (p *Planner) ReportSwarmMadeAnew() {
 			"and requeen plan -only=swarm -restore=ID with the ID of that new backup."})
 }
 
-// StartAwayNodes brings back the declared nodes that are members of a working swarm but are inactive. It adds steps
+// StartInactiveNodes brings back the declared nodes that are members of a working swarm but are inactive. It adds steps
 // that start stopped engines, restart engines that have lost their swarm, and unlock locked managers.
 //
 // It runs before backups and node changes are planned, because each further manager lets the swarm tolerate one more
 // failure during those steps. Engines that an interrupted run has stopped, or that a recovery keeps from starting, are
 // handled by other steps. An engine whose systemd unit is masked is not known to be stopped, and is left alone.
-func (p *Planner) StartAwayNodes() {
+func (p *Planner) StartInactiveNodes() {
 	if !p.Cluster.Quorum.IsSwarmUsable() || p.Sim.Margin().Spare < 0 {
 		return
 	}
-	if p.IsBusy() || p.Plan.Recovery != nil || p.In.Restore != "" {
+	if p.IsAnotherRunActive() || p.Plan.Recovery != nil || p.In.Restore != "" {
 		return
 	}
 	planned := map[string]bool{}
@@ -233,10 +233,10 @@ func (p *Planner) StartAwayNodes() {
 	}
 }
 
-// PlanChecks adds a step for each command in recovery.verify, so that a run can resume at the command that failed. The
+// PlanVerifyCommands adds a step for each command in recovery.verify, so that a run can resume at the command that failed. The
 // checks follow all changes of the recovery, because they verify those. They precede the first new backup, so that no
 // manager is stopped for a backup while the swarm is not working.
-func (p *Planner) PlanChecks() {
+func (p *Planner) PlanVerifyCommands() {
 	from := p.managerForChecks()
 	if from == nil || p.Sim.Margin().Spare < 0 {
 		// Without a quorum, more managers have to join first. The plan that joins them runs the checks.
@@ -256,19 +256,19 @@ func (p *Planner) IsRefused() bool { return p.hasReportedObstacle && p.Plan.Reco
 // RejoinNodes adds the steps that let declared nodes join a working swarm again, after a recovery has left them out.
 func (p *Planner) RejoinNodes() { p.growing.grow() }
 
-// BringsLeader reports whether the steps planned so far give the swarm a leader again.
-func (p *Planner) BringsLeader() bool { return p.Mended() || p.Plan.Recovery != nil }
+// RestoresLeader reports whether the steps planned so far give the swarm a leader again.
+func (p *Planner) RestoresLeader() bool { return p.StepsRestoreQuorum() || p.Plan.Recovery != nil }
 
 // ReportNoLeader adds an unmet goal if the swarm is not usable, unless the plan recovers it or already explains why it
 // can't.
 func (p *Planner) ReportNoLeader() {
-	if p.Cluster.Quorum.IsSwarmUsable() || p.BringsLeader() || p.hasReportedObstacle {
+	if p.Cluster.Quorum.IsSwarmUsable() || p.RestoresLeader() || p.hasReportedObstacle {
 		return
 	}
 	condition := p.Cluster.Quorum.Condition
-	p.Unmet(cluster.Unmet{
+	p.AddUnmetGoal(cluster.Unmet{
 		Code:    diag.NotHealthy,
-		About:   p.GoalLeader(),
+		About:   p.LeaderGoal(),
 		Because: cluster.Cause{Of: cluster.ConditionReason},
 		Remedy:  p.Cluster.Quorum.ManualRemedy(),
 		Reason:  fmt.Sprintf("The cluster is %s: %s", condition.Name, words.Sentence(condition.Reason)),

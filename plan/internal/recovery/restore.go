@@ -34,8 +34,8 @@ func (p *restoring) otherCopies(c *lineage.Candidate) string {
 		why := "it can't be read now"
 		if r != nil && r.Looked == state.Present {
 			why = "it does not have this backup"
-			if b := p.finder.CopyIn(r, c.Backup); b != nil {
-				why = cmp.Or(p.finder.CopyFault(r, b), "another one was chosen")
+			if b := p.finder.CopyInRepository(r, c.Backup); b != nil {
+				why = cmp.Or(p.finder.UnusableCopyReason(r, b), "another one was chosen")
 			}
 		}
 		parts = append(parts, fmt.Sprintf("%q (%s)", name, words.Clause(why)))
@@ -73,7 +73,7 @@ func (p *restoring) readmitted(step int, store *state.Store) {
 	}
 	if len(names) > 0 {
 		slices.Sort(names)
-		p.Hazard(diag.NodesReadmitted, step, "", "These nodes were removed from the swarm, and can join it again after the restore: %s", words.Some(names))
+		p.AddHazard(diag.NodesReadmitted, step, "", "These nodes were removed from the swarm, and can join it again after the restore: %s", words.Some(names))
 	}
 }
 
@@ -81,7 +81,7 @@ func (p *restoring) begunHazard(step int, target *cluster.Node) {
 	if p.Cluster.Membership.Identity.Replaces == "" {
 		return
 	}
-	p.Hazard(diag.SwarmEnds, step, target.Declared.Name, "The hosts are now in another swarm, %s%s. "+
+	p.AddHazard(diag.SwarmEnds, step, target.Declared.Name, "The hosts are now in another swarm, %s%s. "+
 		"That swarm is shut down, and its state is moved aside. Approve this only if it was started by mistake "+
 		"(docker swarm init) over the one in the backup, and never if these are the hosts of another cluster",
 		p.Cluster.Membership.Identity.Replaces, cluster.BegunWords(p.Cluster.Observed))
@@ -89,20 +89,20 @@ func (p *restoring) begunHazard(step int, target *cluster.Node) {
 
 // rungRestore makes a new cluster out of the newest verified backup.
 func (p *restoring) rungRestore() {
-	if p.finder.RefusesClock(p.GoalLeader()) {
+	if p.finder.RefuseIfClockIsBehind(p.LeaderGoal()) {
 		return
 	}
 	c, why := p.finder.NewestBackup(true)
 	if p.finder.IsAmbiguous() {
-		p.Unmet(p.finder.NoBackup(p.GoalLeader(), "No declared manager has the swarm's state ("+p.gone()+"), and "+why))
+		p.AddUnmetGoal(p.finder.NoBackupGoal(p.LeaderGoal(), "No declared manager has the swarm's state ("+p.gone()+"), and "+why))
 		return
 	}
 	if c == nil {
-		p.Unmet(cluster.Unmet{Code: diag.NothingToRecover, About: p.GoalLeader(),
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.NothingToRecover, About: p.LeaderGoal(),
 			Reason: words.Sentence("No declared manager has the swarm's state (" + p.gone() + "), and " + words.Clause(why) + p.movedByHand(time.Time{})), Remedy: diag.Remedy(diag.NothingToRecover)})
 		return
 	}
-	c = p.restores.WithNewer(c)
+	c = p.restores.WithNewerPartialBackups(c)
 	if target := p.checkRestoreAndPickManager(c, fmt.Sprintf("No declared manager has the swarm's state (%s). Backup %s could be restored", p.gone(), c.Backup.ID)); target != nil {
 		p.restoreSteps(c, target)
 		p.warnOfOtherEpochs(c.Backup)
@@ -111,7 +111,7 @@ func (p *restoring) rungRestore() {
 
 // warnOfOtherEpochs names the versions of the swarm whose changes the restored backup lacks.
 func (p *restoring) warnOfOtherEpochs(restored *state.Backup) {
-	epochs := p.Cluster.Recoveries.Lineage().Newest()
+	epochs := p.Cluster.Recoveries.Lineage().NewestEpochs()
 	for _, epoch := range epochs {
 		other := p.newestBackupOf(restored.SwarmID, epoch)
 		if len(epochs) < 2 || epoch == restored.Epoch || other == nil {
@@ -154,7 +154,7 @@ func (p *restoring) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	r.Expires = p.Plan.PlannedAt.Add(document.Expiry)
 	p.candidate = c
 	p.takeover = &takeover{strategyBase: p.strategyBase, newLeader: target, survivors: p.backupMembers(b), newSwarmState: b.Opening.Content(), stateForWorkerCheck: b.Opening.Content(),
-		servicesWithReplacedData: p.data.Places.ReplacedServices(c)}
+		servicesWithReplacedData: p.data.Places.ServicesWithRestoredAnonymousVolumes(c)}
 	runPhases(p.phases())
 }
 
@@ -174,10 +174,10 @@ func (p *restoring) prepareFromBackup() {
 	switch o := b.Opening; {
 	case o != nil && o.Store != nil:
 	case o != nil && o.Problem != nil:
-		p.Hazard(diag.NotOpenedYet, s.ID, target.Declared.Name, "Backup %s could not be opened on this machine: %s",
+		p.AddHazard(diag.NotOpenedYet, s.ID, target.Declared.Name, "Backup %s could not be opened on this machine: %s",
 			b.ID, words.Clause(o.Problem.Text))
 	case b.OpenedAt.IsZero():
-		p.Hazard(diag.NotOpenedYet, s.ID, target.Declared.Name, "Backup %s has never been test-decrypted", b.ID)
+		p.AddHazard(diag.NotOpenedYet, s.ID, target.Declared.Name, "Backup %s has never been test-decrypted", b.ID)
 	}
 }
 
@@ -200,9 +200,9 @@ func (p *restoring) saveLeader() {
 func (p *restoring) restoreApplications() {
 	c, b, target := p.candidate, p.candidate.Backup, p.takeover.newLeader
 	p.restoreHazards(b, target)
-	p.data.Places.LackingData(c, target)
+	p.data.Places.WarnOfDataNotInBackup(c, target)
 	p.containers.running(b.Opening.Content(), p.takeover.servicesWithReplacedData)
-	p.restores.AfterRestore(c, target, p.takeover.addRemainingNodes(b, b.Opening.Content()))
+	p.restores.PlanAfterSwarmRestore(c, target, p.takeover.addRemainingNodes(b, b.Opening.Content()))
 }
 
 // hasNodeID tells whether a declared host holds a node ID.
@@ -230,8 +230,8 @@ func (p *restoring) restoreHazards(b *state.Backup, target *cluster.Node) {
 	p.begunHazard(step, target)
 	p.readmitted(step, b.Opening.Content())
 	o := b.Raft.Objects
-	p.Hazard(diag.StateGoesBack, step, target.Declared.Name, "The swarm goes back to what it was %s ago (%s): %s. All changes since then are lost%s%s%s%s",
-		words.Span(p.In.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), o.Held()+", "+words.Count(o.Nodes, "node", "nodes"), since, p.movedByHand(b.TakenAt), p.finder.UnseenRepositories(), p.finder.OtherBranch())
+	p.AddHazard(diag.StateGoesBack, step, target.Declared.Name, "The swarm goes back to what it was %s ago (%s): %s. All changes since then are lost%s%s%s%s",
+		words.Span(p.In.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), o.Held()+", "+words.Count(o.Nodes, "node", "nodes"), since, p.movedByHand(b.TakenAt), p.finder.UnreadRepositoriesNote(), p.finder.OtherBranchNote())
 }
 
 // movedByHand says which managers have a swarm's state beside its place that was written after a

@@ -38,16 +38,16 @@ func (p *restoring) checkRestoreAndPickManager(c *lineage.Candidate, why string)
 		lacks = append(lacks, *u)
 	}
 	if target != nil {
-		if _, u := p.data.Places.WithSwarm(c); u != nil {
+		if _, u := p.data.Places.SourcesRestoredWithSwarm(c); u != nil {
 			lacks = append(lacks, *u)
 		}
 		if p.Plan.Move == nil { // A move has already compared the hosts before it stopped the applications.
 			lacks = append(lacks,
-				p.data.Places.CompareSuccessors(c.Backup, c.Backup.Opening.Applications(), p.Cluster.Membership.Nodes)...)
+				p.data.Places.CheckReplacementHosts(c.Backup, c.Backup.Opening.Applications(), p.Cluster.Membership.Nodes)...)
 		}
 	}
 	for _, lack := range lacks {
-		p.Unmet(lack)
+		p.AddUnmetGoal(lack)
 	}
 	if len(lacks) > 0 {
 		p.Plan.Opens = nil // There is no swarm with which a newer backup could be compared.
@@ -60,7 +60,7 @@ func (p *restoring) checkRestoreAndPickManager(c *lineage.Candidate, why string)
 // that decrypts it, write access to lock its repository, and the swarm's unlock key.
 func (p *restoring) checkCredentials(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	b, key := c.Backup, p.Cluster.Declared.Cluster.UnlockKey
-	if why := p.finder.IdentityLack(c); why != "" {
+	if why := p.finder.IdentityFileProblem(c); why != "" {
 		lacks = append(lacks, cluster.Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "decrypt backup " + b.ID},
 			Reason: why,
 			Remedy: fmt.Sprintf("Put a readable copy of the identity at that path, or correct identity in repository %q. "+
@@ -73,7 +73,7 @@ func (p *restoring) checkCredentials(c *lineage.Candidate) (lacks []cluster.Unme
 			Remedy: "Use credentials that can write to the repository, then plan again. " +
 				"To restore without a lock, and without a new backup: requeen apply -lock=false"})
 	}
-	if p.In.Here.Known && b.Autolocked && !b.KeyEscrowed() && draft.IsMissing(key) {
+	if p.In.Here.Known && b.Autolocked && !b.KeyEscrowed() && draft.IsSecretUnavailable(key) {
 		lacks = append(lacks, cluster.Unmet{Code: diag.NoUnlockKey, About: cluster.Goal{Value: "unlock backup " + b.ID},
 			Reason: fmt.Sprintf("Backup %s is from an auto-locked swarm, "+
 				"but cluster.unlock_key has no value on this machine.", b.ID),
@@ -87,8 +87,8 @@ func (p *restoring) checkCredentials(c *lineage.Candidate) (lacks []cluster.Unme
 // helper program, and for the backup's images whose platform no host can run.
 func (p *restoring) checkHelperAndImagePlatforms(c *lineage.Candidate) (lacks []cluster.Unmet) {
 	for _, n := range p.Cluster.Membership.Nodes {
-		if n.Doubt == nil && n.Fresh() && p.hosts.IsUnrelayed(n) { // The other hosts are checked when they get a step.
-			lacks = append(lacks, p.hosts.HelperUnmet(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
+		if n.Doubt == nil && n.Fresh() && p.hosts.LacksHelperForBecome(n) { // The other hosts are checked when they get a step.
+			lacks = append(lacks, p.hosts.MissingHelperGoal(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
 		}
 	}
 	images := lists.Filter(c.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing })
@@ -109,7 +109,7 @@ func (p *restoring) checkHelperAndImagePlatforms(c *lineage.Candidate) (lacks []
 		Reason: fmt.Sprintf("%s %s for %s, but the hosts are %s.",
 			words.Few(ids, 8), words.Plural(len(ids), "is", "are"), words.List(platforms), words.List(systems)),
 		Remedy: "Use hosts of the old architecture. Or exclude the stored images, " +
-			"and rebuild the ones that are in no registry on the new hosts: requeen apply" + selection.Flags("exclude", ids),
+			"and rebuild the ones that are in no registry on the new hosts: requeen apply" + selection.FormatListFlag("exclude", ids),
 	})
 }
 
@@ -159,7 +159,7 @@ func (p *restoring) restoreTarget(c *lineage.Candidate) (*cluster.Node, *cluster
 	if names := p.nodesWithoutSuccessor(c.Backup); slices.Contains(names, c.Backup.Node) {
 		return nil, &cluster.Unmet{Code: diag.BackupUnfit, About: goal,
 			Reason: fmt.Sprintf("Backup %s holds data of %s, which the configuration no longer declares.",
-				c.Backup.ID, words.Few(names, selection.MostParts)),
+				c.Backup.ID, words.Few(names, selection.MaxListedParts)),
 			Remedy: fmt.Sprintf("Choose a replacement for %s, add a line such as this to the replacement's node "+
 				"block, then plan again: replaces = [%q]", words.Plural(len(names), "that node", "each node"),
 				c.Backup.Node)}
@@ -203,7 +203,7 @@ func (p *restoring) otherManagerRemedy(c *lineage.Candidate) string {
 	}
 	return fmt.Sprintf(" To restore it on another manager (%s), set restore_onto = %q in the recovery block, "+
 		"then plan again. %s: %s",
-		strings.Join(names, " or "), names[0], or, p.finder.Command(c.Backup.ID, names[0]))
+		strings.Join(names, " or "), names[0], or, p.finder.RestoreCommand(c.Backup.ID, names[0]))
 }
 
 // checkHostForRestore returns an unmet goal for the first reason why a backup can't be restored onto host n, or nil if
@@ -218,10 +218,10 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 	if u := p.checkNotBlockedByOldRecovery(n, goal); u != nil {
 		return u
 	}
-	if u := cantStart(n, diag.BackupUnfit, goal, cluster.OfDirectory, cluster.OfObjects); u != nil {
+	if u := cantStart(n, diag.BackupUnfit, goal, cluster.CausedBySwarmDirectory, cluster.CausedBySwarmObjects); u != nil {
 		return u
 	}
-	if d := newhost.AmbiguousAddress(p.Cluster.Declared.Cluster, &h); d != nil {
+	if d := newhost.CheckAddressIsUnambiguous(p.Cluster.Declared.Cluster, &h); d != nil {
 		return &cluster.Unmet{Code: diag.HostUnfit, About: goal, Node: n.Declared.Name, Reason: d.Reason, Remedy: d.Remedy}
 	}
 	repo := p.Cluster.Declared.Repository(c.Repository)
@@ -229,7 +229,7 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 	switch {
 	case repo != nil && !repo.Plaintext && repo.Identity == "":
 		return &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Node: n.Declared.Name,
-			Reason: p.finder.Unreadable(c), Remedy: latest.ProvideIdentity}
+			Reason: p.finder.DecryptionProblem(c), Remedy: latest.ProvideIdentityRemedy}
 	case b.Opening != nil && b.Opening.Damaged:
 		return refuse(diag.BackupUnfit, "Backup %s is damaged and can't be restored: %s",
 			b.ID, words.Clause(b.Opening.Problem.Text))
@@ -241,13 +241,13 @@ func (p *restoring) checkHostForRestore(c *lineage.Candidate, n *cluster.Node) *
 	case b.Autolocked && !b.KeyEscrowed() && !p.Cluster.Declared.Cluster.UnlockKey.Set():
 		return refuse(diag.NoUnlockKey, "Backup %s is from an auto-locked swarm, and cluster.unlock_key is not set. "+
 			"Set it to the key that was valid when the backup was made (fingerprint %s)", b.ID, b.KeySHA256)
-	case state.NewerEngine(b.EngineVersion, h.Engine.Version):
+	case state.IsNewerEngine(b.EngineVersion, h.Engine.Version):
 		u := refuse(diag.BackupUnfit,
 			"Backup %s was made with engine %s, but %s has the older engine %s, which may not be able to read it",
 			b.ID, b.EngineVersion, n.Declared.Name, h.Engine.Version)
 		u.Remedy = fmt.Sprintf("Install Docker %s or newer on %s, then plan again. "+
 			"Or choose a manager that has it: requeen plan -restore=%s -onto=NODE",
-			state.EngineRelease(b.EngineVersion), n.Declared.Name, b.ID)
+			state.EngineMajorMinor(b.EngineVersion), n.Declared.Name, b.ID)
 		return u
 	case known && free < estimateRestoredBytes(b)+cluster.ExtraRoom:
 		return refuse(diag.NoRoom, "%s has %s free, but the restored state needs %s",

@@ -107,14 +107,14 @@ func (p *startStrategy) rungStart() bool {
 			switch {
 			case p.letGoBefore(n):
 				u = restartFirst(n)
-			case have > 0 && n.Diagnosis().Origin != cluster.OfObjects:
+			case have > 0 && n.Diagnosis().Origin != cluster.CausedBySwarmObjects:
 				u.Remedy += fmt.Sprintf(". To continue without %s, and lose the writes that only it has, "+
 					"type on that host: %s", n.Declared.Name, n.Aside())
-			case n.Diagnosis().Origin != cluster.OfHost:
+			case n.Diagnosis().Origin != cluster.CausedByHost:
 				u.Remedy += ". The cause seems to be in the swarm's state. To go back to a backup: requeen plan -restore=latest"
 			}
-			u.Code, u.About = diag.NotHealthy, p.GoalLeader()
-			p.Unmet(*u)
+			u.Code, u.About = diag.NotHealthy, p.LeaderGoal()
+			p.AddUnmetGoal(*u)
 		}
 		return true
 	}
@@ -130,12 +130,12 @@ func (p *startStrategy) rungStart() bool {
 	if len(start)+len(locked) == 0 || have < need {
 		return false // also where a quorum runs and elects no leader, for whom others wait
 	}
-	if list := slices.Concat(start, locked, up); spanSeveralEpochs(list) || p.HoldsOneOfTwo() {
+	if list := slices.Concat(start, locked, up); spanSeveralEpochs(list) || p.HasCompetingSwarmVersions() {
 		_, one := p.survivorsOfNewestEpoch(list)
 		return !one // two swarms would come up
 	}
 	if out, by := p.Cluster.RaftLogs.ManagerWithLostCommits(); out != nil {
-		p.Unmet(p.chooseState(out, by))
+		p.AddUnmetGoal(p.chooseState(out, by))
 		return true
 	}
 	switch {
@@ -146,7 +146,7 @@ func (p *startStrategy) rungStart() bool {
 		p.reportNotAllowed(schema.AllowUnlock, fmt.Sprintf("Unlocking %s would bring the swarm back", cluster.Names(locked)))
 		return true
 	case len(locked) > 0 && !cluster.IsUnlockKeyKnown(p.Cluster.Declared, p.Cluster.Observed):
-		p.Unmet(*p.hosts.NoKey(p.GoalLeader(), locked[0]))
+		p.AddUnmetGoal(*p.hosts.MissingUnlockKeyGoal(p.LeaderGoal(), locked[0]))
 		return true
 	}
 	p.startsLater(later)
@@ -156,7 +156,7 @@ func (p *startStrategy) rungStart() bool {
 	}
 	if len(start) > 0 {
 		lost := ", and nothing is lost"
-		if r.LosesFile = slices.ContainsFunc(start, func(n *cluster.Node) bool { return n.Diagnosis().Loss != "" }); r.LosesFile {
+		if r.LosesFile = slices.ContainsFunc(start, func(n *cluster.Node) bool { return n.Diagnosis().LostWithFile != "" }); r.LosesFile {
 			lost = ""
 		}
 		p.together(document.Start, start, fmt.Sprintf("Starts the engines of %s, which still have their state. Then %d of %d managers are up (%d are needed)%s",
@@ -181,7 +181,7 @@ func (p *strategyBase) chooseState(out, by *cluster.Node) cluster.Unmet {
 			rest = append(rest, "on "+n.Declared.Name+": "+n.Aside())
 		}
 	}
-	return cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: name,
+	return cluster.Unmet{Code: diag.NotHealthy, About: p.LeaderGoal(), Node: name,
 		Reason: fmt.Sprintf("The disks of some managers were rolled back, "+
 			"and the swarm continued on them without %s. %s has committed entries up to %d. %s has newer ones, "+
 			"but only up to %d. If the swarm continues from that state, the entries that only %s has are lost.",
@@ -194,7 +194,7 @@ func (p *strategyBase) chooseState(out, by *cluster.Node) cluster.Unmet {
 // startsLater says so of managers that wait until there is a leader.
 func (p *startStrategy) startsLater(list []*cluster.Node) {
 	for _, n := range list {
-		p.Unmet(cluster.Unmet{Code: diag.NodeDiffers, About: goalBack(n), Node: n.Declared.Name,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.NodeDiffers, About: goalBack(n), Node: n.Declared.Name,
 			Reason: fmt.Sprintf("%s's disk was rolled back: its log ends at entry %d, "+
 				"and the swarm has written more since. It is started last, "+
 				"so that it can't help to elect a leader without the newer entries.", n.Declared.Name,
@@ -211,8 +211,8 @@ func (p *startStrategy) leftQuorum(old []*cluster.Node) {
 		return
 	}
 	var newer []string
-	for _, epoch := range l.Newest() {
-		newer = append(newer, fmt.Sprintf("%s is from %s", l[epoch].Where, cluster.EpochName(epoch)))
+	for _, epoch := range l.NewestEpochs() {
+		newer = append(newer, fmt.Sprintf("%s is from %s", l[epoch].SeenIn, cluster.EpochName(epoch)))
 	}
 	holds := "state that may be older"
 	if epoch, known := old[0].Epoch(); known {
@@ -231,7 +231,7 @@ func (p *startStrategy) leftQuorum(old []*cluster.Node) {
 	if len(away) > 0 {
 		remedy = "Bring " + cluster.Names(away) + " back first, if you can: the newer state may be there. " + remedy
 	}
-	p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(),
+	p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: p.LeaderGoal(),
 		Reason: words.Sentence(fmt.Sprintf("%s down with %s, and could form a quorum. "+
 			"But a later recovery has created a newer state: %s",
 			cluster.Names(old)+" "+words.Plural(len(old), "is", "are"), holds, words.List(newer))),
@@ -269,7 +269,7 @@ func (p *startStrategy) stillHeld(started []*cluster.Node) {
 		switch {
 		case slices.Contains(started, n):
 		case id == "" && useless(n) != "":
-			p.Unmet(cluster.Unmet{Code: diag.NodeDiffers, About: goalBack(n), Node: n.Declared.Name,
+			p.AddUnmetGoal(cluster.Unmet{Code: diag.NodeDiffers, About: goalBack(n), Node: n.Declared.Name,
 				Reason: fmt.Sprintf("%s can't be started with the others: %s. It joins again once they are up.", n.Declared.Name, words.Clause(useless(n))),
 				Remedy: "Run requeen apply to bring the swarm back, then plan again."})
 		case id != "":
@@ -277,7 +277,7 @@ func (p *startStrategy) stillHeld(started []*cluster.Node) {
 			if cluster.Missing(n) != "" {
 				lacks = ", and its swarm directory is incomplete"
 			}
-			p.Unmet(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
+			p.AddUnmetGoal(cluster.Unmet{Code: diag.LeftoverStuck, About: goalManager(n), Node: n.Declared.Name,
 				Reason: fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting%s. It can't be started with the others.", id, n.Declared.Name, lacks),
 				Remedy: "Run requeen apply to bring the swarm back, then plan again."})
 		}
@@ -319,7 +319,7 @@ func (p *startStrategy) together(kind document.Kind, list []*cluster.Node, reaso
 	for _, n := range list[1:] {
 		s.With = append(s.With, n.Declared.Name)
 	}
-	p.Add(list[0], s)
+	p.AddNodeStep(list[0], s)
 	for _, n := range list {
 		if kind == document.Unlock || !n.Host.SwarmDir.Locked {
 			p.Cluster.Quorum.MarkBroughtBack(n)
@@ -379,5 +379,5 @@ type fault struct {
 }
 
 func (p *strategyBase) undecided(reason, fix string) {
-	p.Unmet(cluster.Unmet{Code: diag.Undecided, About: p.GoalLeader(), Reason: words.Sentence(reason), Remedy: fix})
+	p.AddUnmetGoal(cluster.Unmet{Code: diag.Undecided, About: p.LeaderGoal(), Reason: words.Sentence(reason), Remedy: fix})
 }

@@ -24,8 +24,8 @@ import (
 // strategyBase holds the state and the helpers that all recovery strategies share.
 type strategyBase struct {
 	*draft.Draft
-	// BringsApplications is set if the recovery also restores the applications, and waits until the services run.
-	BringsApplications bool
+	// RestoresApplications is set if the recovery also restores the applications, and waits until the services run.
+	RestoresApplications bool
 
 	finder   *latest.Finder
 	hosts    *hosts.Checks
@@ -83,7 +83,7 @@ func (p *strategyBase) beginRecovery(rung document.Rung, node string) *document.
 // reportNotAllowed adds an unmet goal for a recovery strategy that would work, but that recovery { allow } does not
 // permit. word is the missing value of allow, and what describes what the strategy would achieve.
 func (p *strategyBase) reportNotAllowed(permission, benefit string) {
-	p.Unmet(cluster.Unmet{Code: diag.NotAllowed, About: p.GoalLeader(),
+	p.AddUnmetGoal(cluster.Unmet{Code: diag.NotAllowed, About: p.LeaderGoal(),
 		Reason: words.Sentence(fmt.Sprintf("%s, but recovery { allow } does not permit %q", benefit, permission)),
 		Remedy: fmt.Sprintf("To permit it, add %q to recovery { allow }. Then plan again.", permission)})
 }
@@ -93,7 +93,7 @@ func (p *strategyBase) reportNotAllowed(permission, benefit string) {
 func (p *strategyBase) addRecoveryStep(
 	n *cluster.Node, kind document.Kind, risk document.Risk, timeout time.Duration, format string, args ...any,
 ) *document.Step {
-	id := p.Add(n, document.Step{
+	id := p.AddNodeStep(n, document.Step{
 		Kind:           kind,
 		Recovery:       p.Plan.Recovery.ID,
 		Risk:           risk,
@@ -117,7 +117,7 @@ func (p *Planner) reportUnknownDataRoots(goal cluster.Goal) bool {
 			continue
 		}
 		found = true
-		p.Unmet(cluster.Unmet{
+		p.AddUnmetGoal(cluster.Unmet{
 			Code:    diag.DataRootUnknown,
 			About:   goal,
 			Node:    n.Declared.Name,
@@ -141,7 +141,7 @@ func (p *Planner) reportManagersSeenAsWorkers() bool {
 	if away := p.Cluster.Membership.UnobservedManagers(); len(away) > 0 {
 		remedy += " Or make " + cluster.Names(away) + " reachable."
 	}
-	p.Unmet(cluster.Unmet{Code: diag.UndeclaredManager, About: p.GoalLeader(),
+	p.AddUnmetGoal(cluster.Unmet{Code: diag.UndeclaredManager, About: p.LeaderGoal(),
 		Reason: fmt.Sprintf("%s %s of a swarm, so it may be running with other managers. A restore would make a second swarm.",
 			cluster.Names(list), words.Plural(len(list), "is a worker", "are workers")),
 		Remedy: remedy + " If all its managers are lost for good: requeen plan -restore=latest"})
@@ -157,7 +157,7 @@ const quorumLossGracePeriod = 120 * time.Second
 // to wait.
 func (p *Planner) confirmQuorumIsLost() bool {
 	if stall := p.Cluster.Observed.Stall; stall != nil && len(stall.Behind) >= p.Cluster.RaftLogs.QuorumSize() {
-		p.Unmet(cluster.Unmet{Code: diag.Stalled, About: p.GoalLeader(), Node: stall.Leader,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.Stalled, About: p.LeaderGoal(), Node: stall.Leader,
 			Reason: fmt.Sprintf("The raft log of %s is not replicating to %s. "+
 				"Those managers form a quorum without it, so no new cluster is needed.",
 				stall.Leader, words.List(stall.Behind)),
@@ -214,7 +214,7 @@ func (p *Planner) reportUnreadableRaftLogs() bool {
 			continue
 		}
 		found = true
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: p.GoalLeader(), Node: n.Declared.Name,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: p.LeaderGoal(), Node: n.Declared.Name,
 			Because: n.Cause(cluster.LogProblem),
 			Reason: words.Sentence(fmt.Sprintf("%s has a swarm state that can't be read, "+
 				"and that may be newer than every backup. So no backup is restored over it: %s", n.Declared.Name,
@@ -258,7 +258,7 @@ func (p *Planner) reportInterruptedRestore() bool {
 		if id == "" || n.Phase(id) != state.RecoveryFenced || p.Cluster.RaftLogs.FurthestManager() != nil {
 			continue
 		}
-		u := cluster.Unmet{Code: diag.LeftoverStuck, About: p.GoalLeader(), Node: n.Declared.Name}
+		u := cluster.Unmet{Code: diag.LeftoverStuck, About: p.LeaderGoal(), Node: n.Declared.Name}
 		if away := p.Cluster.Membership.UnobservedManagers(); len(away) > 0 {
 			u.Reason = words.Sentence(fmt.Sprintf("Recovery %s has moved the swarm state of %s aside. "+
 				"Its new cluster may be running on %s, which can't be checked", id, n.Declared.Name, cluster.Names(away)))
@@ -271,7 +271,7 @@ func (p *Planner) reportInterruptedRestore() bool {
 			u.Remedy = "The old state is still on the hosts: requeen status lists it. " +
 				"If you had used -restore, plan with the same -restore again to finish it. Otherwise: " + p.restoreNewestCommand()
 		}
-		p.Unmet(u)
+		p.AddUnmetGoal(u)
 		return true
 	}
 	return false
@@ -287,16 +287,16 @@ func (p *strategyBase) restoreNewestCommand() string {
 	return "requeen plan -restore=latest"
 }
 
-// LeftHazards adds warnings about what interrupted recoveries have left behind: prepared swarm directories that nothing
+// WarnOfInterruptedRecoveries adds warnings about what interrupted recoveries have left behind: prepared swarm directories that nothing
 // will use, and blocked engines that could be released instead of recovered. It adds none while a repository is locked,
 // because another run may be about to use them.
-func (p *Planner) LeftHazards() {
+func (p *Planner) WarnOfInterruptedRecoveries() {
 	if slices.ContainsFunc(p.Cluster.Observed.Repositories, func(r state.Repository) bool { return r.Lock != nil }) {
 		return
 	}
 	for _, l := range cluster.FindLeftRecoveries(p.Cluster.Membership, p.Cluster.Quorum) {
 		if l.Idle() && len(l.Staged) > 0 {
-			p.Hazard(diag.RecoveryLeft, 0, l.Staged[0], "Recovery %s was interrupted before it replaced anything. "+
+			p.AddHazard(diag.RecoveryLeft, 0, l.Staged[0], "Recovery %s was interrupted before it replaced anything. "+
 				"The state that it prepared, with all secrets unencrypted, is still on %s", l.ID, strings.Join(l.Staged, ", "))
 		}
 		if r := p.Plan.Recovery; len(l.Held) > 0 && l.Ends() && (r == nil || r.MakesCluster()) {
@@ -329,11 +329,11 @@ func (p *Planner) managerForChecks() *cluster.Node {
 	return last
 }
 
-// OtherSwarmHazard adds a warning if a copy of this swarm on other hosts has made a backup that is newer than the
+// WarnOfBackupBySwarmCopy adds a warning if a copy of this swarm on other hosts has made a backup that is newer than the
 // swarm's own last backup.
-func (p *Planner) OtherSwarmHazard() {
+func (p *Planner) WarnOfBackupBySwarmCopy() {
 	if b := p.Cluster.NewestBackupBySwarmCopy(); b != nil && p.In.Restore == "" {
-		p.Hazard(diag.OtherSwarmStores, 0, "", "Another copy of this swarm has made backup %s on %s, "+
+		p.AddHazard(diag.OtherSwarmStores, 0, "", "Another copy of this swarm has made backup %s on %s, "+
 			"which can happen after a trial recovery. That backup does not count for this swarm", b.ID,
 			cmp.Or(b.Address, b.Node))
 	}
@@ -352,7 +352,7 @@ func (p *Planner) Summary() string {
 		if s.OfRecovery() || s.RestoresData() || s.BringsObjects() {
 			steps++
 		}
-		word := draft.Verb(s) + " " + words.List(append([]string{s.Node}, s.With...))
+		word := draft.StepVerb(s) + " " + words.List(append([]string{s.Node}, s.With...))
 		if s.OfRecovery() && s.Kind != document.AwaitServices && (len(parts) == 0 || parts[len(parts)-1] != word) {
 			parts = append(parts, word)
 		}

@@ -26,9 +26,9 @@ func (p *takeover) recoveryHazards(step int, target *cluster.Node, survivors []*
 			whole = fmt.Sprintf(". Its swarm directory lacks %s, but the raft log has the same information, "+
 				"so nothing is lost", cluster.Missing(target))
 		}
-		p.Hazard(diag.StateReplaced, step, target.Declared.Name, "The new cluster is made from the state of %s alone. %s%s", target.Declared.Name, p.comparison(), whole)
+		p.AddHazard(diag.StateReplaced, step, target.Declared.Name, "The new cluster is made from the state of %s alone. %s%s", target.Declared.Name, p.comparison(), whole)
 		if !enough {
-			p.Hazard(diag.WritesMayBeLost, step, target.Declared.Name, "Recent changes may be lost. Only %d of %d managers' logs could be read, too few to be sure that %s has everything. Not read: %s",
+			p.AddHazard(diag.WritesMayBeLost, step, target.Declared.Name, "Recent changes may be lost. Only %d of %d managers' logs could be read, too few to be sure that %s has everything. Not read: %s",
 				read, p.Cluster.RaftLogs.MemberCount(), target.Declared.Name, words.List(unread))
 		}
 		p.behindBackup(step, target)
@@ -53,7 +53,7 @@ func (p *takeover) behindBackup(step int, target *cluster.Node) {
 	log := target.Host.SwarmDir.Raft
 	if c := p.backupBeyond(log); c != nil {
 		b := c.Backup
-		p.Hazard(diag.SurvivorBehind, step, target.Declared.Name, "Backup %s in repository %q is newer (log term %d, index %d) than the state of %s (term %d, index %d)",
+		p.AddHazard(diag.SurvivorBehind, step, target.Declared.Name, "Backup %s in repository %q is newer (log term %d, index %d) than the state of %s (term %d, index %d)",
 			b.ID, c.Repository, b.Raft.Term, b.Raft.Index, target.Declared.Name, log.Term, log.Index)
 		return
 	}
@@ -66,7 +66,7 @@ func (p *strategyBase) backupBeyond(log *state.RaftReport) *lineage.Candidate {
 	for _, r := range p.Cluster.Observed.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if lineage.Fault(b, p.In.Now) != "" || b.Opening != nil && b.Opening.Damaged || b.SwarmID != p.Cluster.Membership.Identity.ID || b.Epoch != log.Epoch {
+			if lineage.UnusableReason(b, p.In.Now) != "" || b.Opening != nil && b.Opening.Damaged || b.SwarmID != p.Cluster.Membership.Identity.ID || b.Epoch != log.Epoch {
 				continue
 			}
 			// A swarm that was rolled back has gone on in a new term, and lacks what was committed before.
@@ -88,7 +88,7 @@ func (p *takeover) damagedHazard(step int, target *cluster.Node) {
 	if log.Damage.Committed > log.Index {
 		lost = fmt.Sprintf("The entries after that, up to %d, were committed and are lost", log.Damage.Committed)
 	}
-	p.Hazard(diag.WritesMayBeLost, step, target.Declared.Name, "%s's raft log is damaged and can be read only up to entry %d. %s. No backup is newer", target.Declared.Name, log.Index, lost)
+	p.AddHazard(diag.WritesMayBeLost, step, target.Declared.Name, "%s's raft log is damaged and can be read only up to entry %d. %s. No backup is newer", target.Declared.Name, log.Index, lost)
 }
 
 // unreadLogs names the members whose logs were not read to their end and without which it is not
@@ -132,7 +132,7 @@ func (p *takeover) unfencedHazards(step int) {
 			continue
 		}
 		if u.Node == "" && p.Plan.Recovery.Rung == document.RungRestore {
-			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ManagerUnfenced, Step: step, Remedy: "If it is off and stays off, approve this code. " + cluster.BesideOldManagers([]string{u.Address}),
+			p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.ManagerUnfenced, Step: step, Remedy: "If it is off and stays off, approve this code. " + cluster.RunningOldManagersAdvice([]string{u.Address}),
 				Text: "The manager at " + u.Address + " is not in the configuration, so requeen can't stop it. If it answers, no new cluster is made."})
 			continue
 		}
@@ -143,7 +143,7 @@ func (p *takeover) unfencedHazards(step int) {
 		if n := p.Cluster.Membership.Node(u.Node); n != nil && n.Elsewhere != nil {
 			why = "is blocked by a recovery of cluster " + n.Elsewhere.Cluster
 		}
-		p.Hazard(diag.ManagerUnfenced, step, u.Node, "%s %s, so requeen can't stop it. If it is still running, there will be two swarms", cmp.Or(u.Node, "The manager at "+u.Address), why)
+		p.AddHazard(diag.ManagerUnfenced, step, u.Node, "%s %s, so requeen can't stop it. If it is still running, there will be two swarms", cmp.Or(u.Node, "The manager at "+u.Address), why)
 	}
 }
 
@@ -177,7 +177,7 @@ func (p *takeover) evidence(r *document.Recovery, own string) {
 	}
 	for _, b := range p.Cluster.History.Manifests() {
 		if max(b.Raft.Term, b.Raft.VotedTerm) > mostTerm {
-			p.Hazard(diag.ImplausibleTerm, 0, "", "Backup %s claims raft term %d, which is impossible. The claim is ignored", b.ID, b.Raft.Term)
+			p.AddHazard(diag.ImplausibleTerm, 0, "", "Backup %s claims raft term %d, which is impossible. The claim is ignored", b.ID, b.Raft.Term)
 			b.Raft.Term, b.Raft.VotedTerm = 0, 0
 		}
 		add(&b.Raft)

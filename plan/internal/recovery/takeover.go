@@ -42,7 +42,7 @@ type takeover struct {
 // signed. An unsigned copy would not count as a backup, and a recovery must not wait for a key that may be lost. The
 // directory that is set aside on the host is then the only copy.
 func (p *takeover) warnOfUnsignedSafetyCopy(n *cluster.Node, why string) {
-	p.Hazard(diag.NoSignKey, 0, n.Declared.Name,
+	p.AddHazard(diag.NoSignKey, 0, n.Declared.Name,
 		"No safety copy of %s's state is stored in repository %q, because it can't be signed: %s. "+
 			"The only copy is set aside on %s",
 		n.Declared.Name, p.Plan.Recovery.Repository, words.Clause(why), n.Declared.Name)
@@ -99,13 +99,13 @@ func (p *takeover) rotateJoinTokens() {
 func (p *takeover) addSafetyCopyStep(n *cluster.Node) {
 	r := p.Plan.Recovery
 	if p.In.AsOf != "" {
-		p.Hazard(diag.NoSharedLock, 0, n.Declared.Name,
+		p.AddHazard(diag.NoSharedLock, 0, n.Declared.Name,
 			"The repositories are read-only (-as-of), so no safety copy is stored. "+
 				"The only copy of %s's old state is set aside on that host", n.Declared.Name)
 		return
 	}
 	if p.In.NoLock {
-		p.Hazard(diag.NoSharedLock, 0, n.Declared.Name,
+		p.AddHazard(diag.NoSharedLock, 0, n.Declared.Name,
 			"No repository is locked (-lock=false), so no safety copy is stored. "+
 				"The only copy of %s's old state is set aside on that host, "+
 				"and only the locks on the hosts prevent a concurrent run", n.Declared.Name)
@@ -113,14 +113,14 @@ func (p *takeover) addSafetyCopyStep(n *cluster.Node) {
 	}
 	if r.Repository == "" {
 		if len(p.Cluster.Declared.Repositories) > 0 {
-			p.Hazard(diag.NoSharedLock, 0, n.Declared.Name,
+			p.AddHazard(diag.NoSharedLock, 0, n.Declared.Name,
 				"No repository can be used now, so no safety copy is stored. "+
 					"The only copy of %s's old state is set aside on that host, "+
 					"and only the locks on the hosts prevent a concurrent run", n.Declared.Name)
 		}
 		return
 	}
-	if why := p.CannotSign(r.Repository); why != "" {
+	if why := p.SigningProblem(r.Repository); why != "" {
 		p.warnOfUnsignedSafetyCopy(n, why)
 		return
 	}
@@ -269,7 +269,7 @@ func (p *takeover) reportLostManagers() {
 // way if the manager joined.
 func (p *takeover) leaveManagerOutOfSwarm(n, target *cluster.Node) {
 	p.addRecoveryStep(n, document.Start, document.Safe, hosts.StartTimeout, "Starts %s's engine, in no swarm", n.Declared.Name)
-	p.Unmet(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name,
+	p.AddUnmetGoal(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name,
 		Reason: fmt.Sprintf("%s stays out of the swarm, so that the new cluster does not stall, too.", n.Declared.Name),
 		Remedy: fmt.Sprintf("Fix the network connection between %s and %s. The next plan joins it.",
 			target.Declared.Name, n.Declared.Name)})
@@ -311,7 +311,7 @@ func (p *strategyBase) joinManager(n *cluster.Node, keep bool, root string) {
 	case d.Presence == state.Present && !d.Bare() && (d.NodeID == "" || !d.HasKey || !d.HasRootCA):
 		reason = "%s joins as a new manager, because its old certificate is incomplete"
 	}
-	p.Add(n, document.Step{
+	p.AddNodeStep(n, document.Step{
 		Kind:           document.Join,
 		Recovery:       p.Plan.Recovery.ID,
 		Risk:           document.Safe,
@@ -329,7 +329,7 @@ func (p *takeover) reportMissingManager(n *cluster.Node) {
 	if m.Spare > 0 {
 		stands = fmt.Sprintf("can tolerate the loss of %d", m.Spare)
 	}
-	p.Unmet(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name, Because: n.BrieflyBecause(),
+	p.AddUnmetGoal(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name, Because: n.BrieflyBecause(),
 		Reason: words.Sentence(fmt.Sprintf("%s. After this plan the swarm has %s, and %s", n.Briefly(),
 			words.Count(m.Managers, "manager", "managers"), stands)),
 		Remedy: fmt.Sprintf("Bring %s back, or declare another node as manager in its place. The next plan joins it.",
@@ -384,7 +384,7 @@ func (p *strategyBase) joinWorker(n *cluster.Node, keep bool) {
 	if !keep {
 		reason = n.Declared.Name + " joins" + at + " as a new worker, because its old certificate is not valid in this cluster."
 	}
-	p.Add(n, document.Step{
+	p.AddNodeStep(n, document.Step{
 		Kind:           document.Join,
 		Recovery:       p.Plan.Recovery.ID,
 		Risk:           document.Safe,
@@ -428,15 +428,15 @@ func (p *takeover) rotateUnlockKey() {
 		old = "the key from the time of the backup"
 		why = "because the key from the time of the backup may be known to others"
 	}
-	to, lacking := p.hosts.KeyTo()
+	to, lacking := p.hosts.UnlockKeyDestination()
 	if to == nil {
-		p.Hazard(diag.UnlockKeyKept, 0, target.Declared.Name,
+		p.AddHazard(diag.UnlockKeyKept, 0, target.Declared.Name,
 			"The unlock key is not replaced, because %s. Anyone who has %s can still unlock the managers", lacking, old)
 		return
 	}
 	s := p.addRecoveryStep(target, document.RotateUnlockKey, document.Safe, hosts.KeyTimeout,
 		"Replaces the unlock key, %s. The new key is not printed; it %s. "+
-			"After that, cluster.unlock_key must be set to the new key", why, hosts.KeyGoes(to))
+			"After that, cluster.unlock_key must be set to the new key", why, hosts.DescribeKeyDestination(to))
 	s.KeyTo = to
 }
 

@@ -17,7 +17,7 @@ import (
 // findOrAddComparison returns the plan's comparison with a backup, which it adds if the plan has none yet. A comparison
 // lists what apply checks against the backup after the restore.
 func (p *comparisonPlanner) findOrAddComparison(c *lineage.Candidate) *document.Comparison {
-	found := lists.Pointer(p.Plan.Comparisons, func(o *document.Comparison) bool { return o.Backup == c.Backup.ID })
+	found := lists.FindPointer(p.Plan.Comparisons, func(o *document.Comparison) bool { return o.Backup == c.Backup.ID })
 	if found != nil {
 		return found
 	}
@@ -38,10 +38,10 @@ func (p *comparisonPlanner) addServicesToComparison(from *lineage.Candidate, nam
 // containers that were not running when they were backed up.
 func (p *comparisonPlanner) addContainersToComparison(from *lineage.Candidate, list ...data.Container) {
 	for _, one := range list {
-		if one.Held.Running && !one.Held.Restarting && !one.Held.Missing {
-			c := p.findOrAddComparison(p.places.Holder(from, one.Held.Earlier))
+		if one.Record.Running && !one.Record.Restarting && !one.Record.Missing {
+			c := p.findOrAddComparison(p.places.BackupHoldingPart(from, one.Record.Earlier))
 			c.Containers = append(c.Containers,
-				document.ComparedContainer{Source: one.Held.ID(), Node: one.Node.Declared.Name})
+				document.ComparedContainer{Source: one.Record.ID(), Node: one.Node.Declared.Name})
 		}
 	}
 }
@@ -55,7 +55,7 @@ func (p *Planner) planComparisonAfterRecovery(r data.Restore) {
 	if p.Plan.Recovery.Rung != document.RungRestore || r.From.Backup.Autolocked {
 		return
 	}
-	for _, a := range lists.Filter(r.To.Services, func(a state.Application) bool { return a.Ran() }) {
+	for _, a := range lists.Filter(r.Target.Services, func(a state.Application) bool { return a.Ran() }) {
 		p.comparisons.addServicesToComparison(p.specBackupOf(r, a), a.Name)
 	}
 }
@@ -68,15 +68,15 @@ func (p *comparisonPlanner) planComparisonOfRequested(r data.Restore, objects []
 	p.addServicesToComparison(r.From, lists.Map(services, func(a *state.Application) string { return a.Name })...)
 	containers := slices.Clone(r.Containers)
 	for _, held := range r.From.Backup.Containers {
-		isListed := slices.ContainsFunc(containers, func(c data.Container) bool { return c.Held.ID() == held.ID() })
-		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil && !isListed && p.NamesPart(held.ID()) {
-			containers = append(containers, data.Container{Held: held, Node: n})
+		isListed := slices.ContainsFunc(containers, func(c data.Container) bool { return c.Record.ID() == held.ID() })
+		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil && !isListed && p.WantsPartExplicitly(held.ID()) {
+			containers = append(containers, data.Container{Record: held, Node: n})
 		}
 	}
 	p.addContainersToComparison(r.From, containers...)
-	p.Data.LostDatabasesHazard(r.From.Backup, func(name string) bool {
+	p.Data.WarnOfDatabasesNotInBackup(r.From.Backup, func(name string) bool {
 		isMade := selection.Find(objects, "service."+name) != nil && p.Cluster.Workloads.Application(name) == nil ||
-			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.Held.Name == name && !c.IsThere() })
+			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.Record.Name == name && !c.ExistsOnNode() })
 		return isMade || p.WantsApplication(p.Cluster.Workloads.ApplicationOf(name))
 	})
 	for _, held := range r.From.Backup.Data {
@@ -86,15 +86,15 @@ func (p *comparisonPlanner) planComparisonOfRequested(r data.Restore, objects []
 		}
 		var mounts []state.DataMount
 		for _, a := range lists.Filter(services,
-			func(a *state.Application) bool { return data.WorkedWith(a, place, held) }) {
+			func(a *state.Application) bool { return data.UsedCopyAtBackup(a, place, held) }) {
 			mounts = append(mounts, a.Mounts...)
 		}
 		for _, c := range lists.Filter(containers,
 			func(c data.Container) bool { return c.Node.Declared.Name == place.Node }) {
-			mounts = append(mounts, c.Held.Mounts...)
+			mounts = append(mounts, c.Record.Mounts...)
 		}
 		for _, m := range p.unrestoredMounts(r, held, place, mounts) {
-			c := p.findOrAddComparison(p.places.Holder(r.From, held.Earlier))
+			c := p.findOrAddComparison(p.places.BackupHoldingPart(r.From, held.Earlier))
 			c.Mounts = lists.AppendNew(c.Mounts, m)
 		}
 	}
@@ -109,21 +109,21 @@ func (p *comparisonPlanner) unrestoredMounts(
 	mayHaveFiles := !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
 	hasData := !held.Missing && mayHaveFiles && !held.MayShrink
 	isInUse := !held.Unused && !held.IsLeftBehind
-	isRestored := slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.ID() == held.ID() })
+	isRestored := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return d.Source.ID() == held.ID() })
 	switch {
 	case n == nil || n.Host.Storage == nil:
 		return nil
 	case !hasData || !isInUse:
 		return nil
-	case isRestored, held.Inside != nil, state.NamedBy(p.In.Exclude, held.ID()):
+	case isRestored, held.Inside != nil, state.AnyPatternMatches(p.In.Exclude, held.ID()):
 		return nil
 	}
-	isMounted := data.Uses(&state.Application{Mounts: mounts}, place)
+	isMounted := data.ServiceMounts(&state.Application{Mounts: mounts}, place)
 	isWanted := isMounted || slices.Contains(p.In.Only, selection.PartMissing)
 	if v := n.Host.Storage.Volume(place.Volume); isWanted && isPlainLocalVolume(v) {
 		m := document.KeptMount{Source: held.ID(), Node: place.Node, Path: v.Mountpoint, Optional: !isMounted}
 		isSameHost := held.Machine == state.MachineMark(n.Host.MachineID)
-		knowsCreation := state.NewerEngine(n.Host.Engine.Version, "23.0") // Older engines report the last change instead.
+		knowsCreation := state.IsNewerEngine(n.Host.Engine.Version, "23.0") // Older engines report the last change instead.
 		wasRestoredSince := slices.ContainsFunc(n.RestoresOf(held.ID()), func(o state.HostRestore) bool {
 			return o.ID >= held.TakenAt.Format(state.IDTime)
 		})
@@ -134,8 +134,8 @@ func (p *comparisonPlanner) unrestoredMounts(
 	}
 	for _, m := range mounts {
 		inner, isInside := strings.CutPrefix(m.Directory(), place.Path+"/")
-		isCovered := slices.ContainsFunc(r.List, func(d data.Restored) bool {
-			return d.Node == n && d.Place.Path != "" && state.Within(m.Directory(), d.Place.Path)
+		isCovered := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool {
+			return d.Node == n && d.Destination.Path != "" && state.IsPathWithin(m.Directory(), d.Destination.Path)
 		})
 		if place.Path == "" || !isInside {
 			continue
@@ -159,5 +159,5 @@ func (p *comparisonPlanner) excludesPath(name, node string) bool {
 		return false
 	}
 	id := state.DataDirectory + "." + state.SourceName(name, node)
-	return state.NamedBy(p.In.Exclude, id) || p.excludesPath(path.Dir(name), node)
+	return state.AnyPatternMatches(p.In.Exclude, id) || p.excludesPath(path.Dir(name), node)
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// DefinitionIn returns a service as it is defined in a backup. It returns nil if the backup has not been decrypted, or
+// ServiceInBackup returns a service as it is defined in a backup. It returns nil if the backup has not been decrypted, or
 // has no such service.
-func (p *Planner) DefinitionIn(backup, name string) *state.Application {
+func (p *Planner) ServiceInBackup(backup, name string) *state.Application {
 	parts := lists.Find(p.Cluster.Observed.Parts, func(p state.Parts) bool { return p.Backup == backup })
-	spec := lists.Pointer(parts.Held, func(s *state.Spec) bool { return s.Kind == "service" && s.Name == name })
+	spec := lists.FindPointer(parts.Held, func(s *state.Spec) bool { return s.Kind == "service" && s.Name == name })
 	if spec == nil {
 		return nil
 	}

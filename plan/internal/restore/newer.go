@@ -34,9 +34,9 @@ func (n newerPartialBackup) includesService(a state.Application) bool {
 	return slices.Contains(n.applications, cmp.Or(a.Stack, a.Name))
 }
 
-// WithNewer returns base, a backup of the whole swarm, with each application replaced by its version in the newest good
+// WithNewerPartialBackups returns base, a backup of the whole swarm, with each application replaced by its version in the newest good
 // partial backup. No newer backup is used if the user has named base by its ID.
-func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
+func (p *Planner) WithNewerPartialBackups(base *lineage.Candidate) *lineage.Candidate {
 	var services []state.Application // They are unknown until the backup is decrypted.
 	if store := base.Backup.Opening.Content(); store != nil {
 		services = store.Applications
@@ -44,9 +44,9 @@ func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
 	p.chooseNewerPartialBackups(base, services, func(n newerPartialBackup) string {
 		c := p.mergeNewerBackups(base, []newerPartialBackup{n}, services)
 		isFromNewer := func(id string) bool {
-			return c.Backup.Source(id).Earlier == n.Backup.ID && p.places.ComesAlong(c)(id)
+			return c.Backup.Source(id).Earlier == n.Backup.ID && p.places.RestoredWithSwarmFilter(c)(id)
 		}
-		if _, u := p.places.Recoverable(c, isFromNewer); u != nil {
+		if _, u := p.places.RestorableSourcesIgnoringSpace(c, isFromNewer); u != nil {
 			return u.Reason
 		}
 		_, why := p.diffNewerSpecs(n, c)
@@ -65,7 +65,7 @@ func (p *Planner) chooseNewerPartialBackups(
 	}
 	var searched, chosen []string
 	failures := map[string]int{}
-	for _, c := range p.finder.All() {
+	for _, c := range p.finder.AllBackups() {
 		b := c.Backup
 		isNewer := b.Epoch == base.Backup.Epoch && b.TakenAt.After(base.Backup.TakenAt) && p.finder.IsBeforeTimeLimit(b)
 		if !b.IsPartial() || !isNewer || slices.Contains(searched, b.ID) {
@@ -77,7 +77,7 @@ func (p *Planner) chooseNewerPartialBackups(
 			if slices.Contains(chosen, name) {
 				continue
 			}
-			why := cmp.Or(p.finder.Unreadable(n.Candidate), p.whyWorseThanBase(name, n.Backup, base.Backup, services))
+			why := cmp.Or(p.finder.DecryptionProblem(n.Candidate), p.whyWorseThanBase(name, n.Backup, base.Backup, services))
 			if why == "" {
 				why = obstacle(newerPartialBackup{n.Candidate, []string{name}})
 			}
@@ -114,7 +114,7 @@ func (p *common) applicationsUsingSource(b *state.Backup, held state.BackupData,
 			names = append(names, cmp.Or(a.Stack, a.Name))
 		}
 	}
-	return lists.Filter(names, func(name string) bool { return name != "" && state.Includes(b.Only, name) })
+	return lists.Filter(names, func(name string) bool { return name != "" && state.IncludesApplication(b.Only, name) })
 }
 
 // selectedApplicationsIn returns the sorted names of the applications for which a backup lists a selected source or
@@ -132,7 +132,7 @@ func (p *Planner) selectedApplicationsIn(b *state.Backup, services []state.Appli
 	}
 	for _, a := range services { // After a rollback, only a quick backup has the specs of an application without data.
 		name := cmp.Or(a.Stack, a.Name)
-		if b.Kind == state.KindQuick && state.Includes(b.Only, name) && len(p.In.Only)+len(p.In.Exclude) == 0 {
+		if b.Kind == state.KindQuick && state.IncludesApplication(b.Only, name) && len(p.In.Only)+len(p.In.Exclude) == 0 {
 			names = append(names, name)
 		}
 	}
@@ -142,7 +142,7 @@ func (p *Planner) selectedApplicationsIn(b *state.Backup, services []state.Appli
 // whyWorseThanBase returns a sentence on why b is a worse backup of the named application than base, or "" if b is not
 // worse.
 func (p *Planner) whyWorseThanBase(name string, b, base *state.Backup, services []state.Application) string {
-	if fault := lineage.Fault(b, p.In.Now); fault != "" {
+	if fault := lineage.UnusableReason(b, p.In.Now); fault != "" {
 		return "That backup is not used: " + words.Sentence(fault)
 	}
 	isOwn := func(in *state.Backup, d state.BackupData) bool {
@@ -160,7 +160,7 @@ func (p *Planner) whyWorseThanBase(name string, b, base *state.Backup, services 
 	}
 	for _, d := range base.Data { // An older dump would be loaded over the newer files.
 		isOlderDump := d.Dump != nil && !d.Missing && !b.Holds(d.ID())
-		if isOlderDump && isOwn(base, d) && !p.places.IsRedundant(b, d, p.WantsPart) {
+		if isOlderDump && isOwn(base, d) && !p.places.IsRedundantSource(b, d, p.WantsPart) {
 			return "That backup does not have " + d.ID() + "."
 		}
 	}
@@ -202,11 +202,11 @@ func (p *Planner) mergeNewerBackups(
 				return o.Path == e.Path && o.Node == e.Node
 			})
 			return !isListed && !slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
-				return d.RealPath() != "" && state.Within(e.RealPath(), d.RealPath())
+				return d.RealPath() != "" && state.IsPathWithin(e.RealPath(), d.RealPath())
 			})
 		}))
 		b.Containers = lists.Filter(b.Containers, func(c state.BackupContainer) bool {
-			return !isTaken(c.Application) || !p.Data.Containers.CoversContainer(n.Backup, c)
+			return !isTaken(c.Application) || !p.Data.Containers.BackupCoversContainer(n.Backup, c)
 		})
 		for _, c := range n.Backup.Containers {
 			c.Earlier = n.Backup.ID
@@ -225,9 +225,9 @@ func (p *Planner) withRecordedNewerBackups(
 	base *lineage.Candidate, r *cluster.PendingRestore,
 ) (*lineage.Candidate, string) {
 	p.newerBackups = nil
-	for _, names := range words.Alike(slices.Sorted(maps.Keys(r.Newer)),
+	for _, names := range words.GroupBy(slices.Sorted(maps.Keys(r.Newer)),
 		func(name string) string { return r.Newer[name] }) {
-		c, why := p.finder.BackupNamed(r.Newer[names[0]])
+		c, why := p.finder.BackupByFullID(r.Newer[names[0]])
 		if c == nil {
 			return nil, why
 		}
@@ -250,7 +250,7 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 	var sentences, older []string
 	for _, n := range p.newerBackups {
 		for _, name := range n.applications {
-			r.NoteNewer(name, n.Backup.ID)
+			r.UseNewerBackupFor(name, n.Backup.ID)
 			if p.wasRolledBackSince(name, n.Backup) {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 					Code: diag.OlderHoldsData,
@@ -262,30 +262,30 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 			}
 		}
 		if r.Objects != nil ||
-			slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.Earlier == n.Backup.ID }) {
+			slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return d.Source.Earlier == n.Backup.ID }) {
 			sentences = append(sentences, fmt.Sprintf("%s %s from backup %s (%s old).",
 				words.Few(n.applications, selection.MaxListedNames), words.Plural(len(n.applications), "comes", "come"),
 				n.Backup.ID, words.Span(p.In.Now.Sub(n.Backup.TakenAt))))
 		}
 	}
-	for _, d := range r.List {
-		isOfNewer := slices.ContainsFunc(p.applicationsUsingSource(r.From.Backup, d.Held, r.To.Services),
-			func(name string) bool { return r.Newer[name] != "" })
-		if isOfNewer && (d.Held.Earlier == "" || r.IsFromOlderBackup(d.Held)) {
-			older = append(older, d.Held.ID())
+	for _, d := range r.Sources {
+		isOfNewer := slices.ContainsFunc(p.applicationsUsingSource(r.From.Backup, d.Source, r.Target.Services),
+			func(name string) bool { return r.NewerBackupByApplication[name] != "" })
+		if isOfNewer && (d.Source.Earlier == "" || r.IsFromOlderBackup(d.Source)) {
+			older = append(older, d.Source.ID())
 		}
 	}
 	for _, c := range r.From.Backup.Containers {
-		if id := r.Newer[c.Application]; id != "" && c.Earlier != id && p.WantsPart(c.ID()) {
+		if id := r.NewerBackupByApplication[c.Application]; id != "" && c.Earlier != id && p.WantsPart(c.ID()) {
 			older = append(older, c.ID())
 		}
 	}
 	if len(older) > 0 {
-		p.Hazard(diag.OlderHoldsData, 0, "", "Only an older backup has %s. "+
+		p.AddHazard(diag.OlderHoldsData, 0, "", "Only an older backup has %s. "+
 			"The rest of the application comes from a newer backup", words.Few(older, selection.MaxListedNames))
 	}
 	if len(sentences) > 0 {
-		p.Hazard(diag.NewerBackupUsed, 0, "", "%s", strings.Join(sentences, " "))
+		p.AddHazard(diag.NewerBackupUsed, 0, "", "%s", strings.Join(sentences, " "))
 	}
 }
 
@@ -293,7 +293,7 @@ func (p *Planner) recordNewerBackupsUsed(r *data.Restore) {
 // records which backup the rollback restored, so it may have been that same backup.
 func (p *Planner) wasRolledBackSince(name string, since *state.Backup) bool {
 	return slices.ContainsFunc(p.Cluster.History.Manifests(), func(b state.Backup) bool {
-		return b.IsUndo() && b.TakenAt.After(since.TakenAt) && state.NamedBy(b.Only, selection.ApplicationPrefix+name)
+		return b.IsUndo() && b.TakenAt.After(since.TakenAt) && state.AnyPatternMatches(b.Only, selection.ApplicationPrefix+name)
 	})
 }
 
@@ -313,7 +313,7 @@ func (p *Planner) diffNewerSpecs(n newerPartialBackup, all *lineage.Candidate) (
 		})
 	}
 	for _, o := range b.updated {
-		if isStored(o.now) && !isStored(o.Spec) && !state.IsPinned(serviceFromSpec(o.Spec).Image) {
+		if isStored(o.now) && !isStored(o.Spec) && !state.IsPinnedImage(serviceFromSpec(o.Spec).Image) {
 			return nil, "That backup does not have the new image of " + o.Name + "."
 		}
 	}
@@ -352,39 +352,39 @@ func (p *Planner) diffSpecsFromBackup(c *lineage.Candidate, only []string) (*obj
 // restored, while they are kept stopped. New services are created after the data is restored.
 func (p *Planner) addNewerSpecSteps(r *data.Restore) string {
 	hasBegun := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool {
-		return p.places.IsBack(r.ID, d.ID())
+		return p.places.IsSourceRestored(r.ID, d.ID())
 	})
 	for _, n := range p.newerBackups {
 		b, why := p.diffNewerSpecs(n, r.From)
 		if b == nil {
 			return why
 		}
-		b.through = r.Through
+		b.through = r.Manager
 		if r.Objects == nil {
 			r.Objects = &data.Objects{}
 		}
-		removed := b.removedServices(r.To)
+		removed := b.removedServices(r.Target)
 		if hasBegun { // A service that runs again has already been updated, and adapted since.
-			b.updated = lists.Filter(b.updated, func(o objectMade) bool { return slices.Contains(r.Withheld, o.Name) })
+			b.updated = lists.Filter(b.updated, func(o objectMade) bool { return slices.Contains(r.ServicesKeptStopped, o.Name) })
 			// Others may be new.
-			removed = lists.Filter(removed, func(name string) bool { return slices.Contains(r.Withheld, name) })
+			removed = lists.Filter(removed, func(name string) bool { return slices.Contains(r.ServicesKeptStopped, name) })
 		}
-		b.updateTargetServices(r.To, removed)
+		b.updateTargetServices(r.Target, removed)
 		b.keepUpdatedServicesStopped(r)
 		if len(removed) > 0 {
-			r.Objects.First.Steps = append(r.Objects.First.Steps,
+			r.Objects.BeforeData.Steps = append(r.Objects.BeforeData.Steps,
 				stopServicesStep(*r, removed, "backup "+n.Backup.ID+" no longer has"))
 		}
 		b.addSpecStepsBeforeData(r, "its newer spec")
 		for _, o := range lists.Filter(b.made, isNewService) {
 			list := &r.Objects.Rest
-			if slices.ContainsFunc(r.List,
-				func(d data.Restored) bool { return d.IsDump() && d.Place.Dump.Service == o.Name }) {
-				list = &r.Objects.Servers
+			if slices.ContainsFunc(r.Sources,
+				func(d data.RestoredSource) bool { return d.IsDump() && d.Destination.Dump.Service == o.Name }) {
+				list = &r.Objects.DatabaseServers
 			}
 			o.home = startNodeForNewService(p.Cluster.Observed, *r, serviceFromSpec(o.Spec))
 			list.Steps = append(list.Steps, b.writer().create(o.Kind, []objectMade{o}))
-			list.Adapted = append(list.Adapted, o.Name)
+			list.ServicesToAdapt = append(list.ServicesToAdapt, o.Name)
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, b.Plan.Hazards...)
 	}
@@ -400,10 +400,10 @@ func (b *objectsBack) addSpecStepsBeforeData(r *data.Restore, specDescription st
 		if o := &d.Step.Objects.Objects[0]; d.Step.Kind == document.UpdateService {
 			o.Version, o.Replaces = 0, state.AnySpec
 			d.Step.Risk = document.Safe
-			d.Changes = ""
+			d.ChangeDescription = ""
 			d.Step.Reason = "Gives " + o.Name + " " + specDescription + "."
 		}
-		r.Objects.First.Steps = append(r.Objects.First.Steps, d)
+		r.Objects.BeforeData.Steps = append(r.Objects.BeforeData.Steps, d)
 	}
 }
 
@@ -417,17 +417,17 @@ func (p *Planner) specBackupOf(r data.Restore, a state.Application) *lineage.Can
 // backups that their specs come from.
 func (p *Planner) chooseRecoveredImages(r data.Restore, names []string) {
 	objects := r.RequestedObjects()
-	names = slices.Concat(names, objects.Servers.Adapted, objects.Rest.Adapted)
-	services := lists.Filter(r.To.Services, func(a state.Application) bool { return slices.Contains(names, a.Name) })
-	for _, group := range words.Alike(services,
+	names = slices.Concat(names, objects.DatabaseServers.ServicesToAdapt, objects.Rest.ServicesToAdapt)
+	services := lists.Filter(r.Target.Services, func(a state.Application) bool { return slices.Contains(names, a.Name) })
+	for _, group := range words.GroupBy(services,
 		func(a state.Application) string { return p.specBackupOf(r, a).Backup.ID }) {
 		origin := p.specBackupOf(r, group[0])
 		own := *origin.Backup
 		own.Data, own.Stored = r.From.Backup.Data, r.From.Backup.Stored // Another backup may hold the image.
-		p.images.ChooseImages(&lineage.Candidate{Backup: &own, Repository: origin.Repository}, r.To,
+		p.images.ChooseImages(&lineage.Candidate{Backup: &own, Repository: origin.Repository}, r.Target,
 			lists.Map(group, func(a state.Application) string { return a.Name }), nil)
 	}
-	for _, d := range slices.Concat(objects.Servers.Steps, objects.Rest.Steps) {
+	for _, d := range slices.Concat(objects.DatabaseServers.Steps, objects.Rest.Steps) {
 		o := &d.Step.Objects.Objects[0]
 		o.Image = p.Plan.ImageOf(o.Name).Pin
 	}
@@ -464,11 +464,11 @@ func (b *objectsBack) updateTargetServices(to *data.Target, removed []string) {
 // keepUpdatedServicesStopped keeps the updated services stopped until their applications' data is restored. This has to
 // be explicit, because their former specs may not mount that data.
 func (b *objectsBack) keepUpdatedServicesStopped(r *data.Restore) {
-	for i, d := range r.List {
+	for i, d := range r.Sources {
 		for _, o := range b.updated {
-			if slices.Contains(b.applicationsUsingSource(r.From.Backup, d.Held, r.To.Services),
+			if slices.Contains(b.applicationsUsingSource(r.From.Backup, d.Source, r.Target.Services),
 				selection.ApplicationNameOf(o.Spec)) {
-				r.List[i].Place.Quiesce = lists.AppendNew(r.List[i].Place.Quiesce, o.Name)
+				r.Sources[i].Destination.Quiesce = lists.AppendNew(r.Sources[i].Destination.Quiesce, o.Name)
 			}
 		}
 	}
@@ -478,15 +478,17 @@ func (b *objectsBack) keepUpdatedServicesStopped(r *data.Restore) {
 // is there, or "" if the swarm may choose. It prefers a hostname or a block's name to an ID, because the node may get a
 // new ID.
 func startNodeForNewService(st *state.State, r data.Restore, a *state.Application) string {
-	if a.Mode != state.ModeReplicated || len(a.Tasks) != 1 || len(r.To.Takers(a)) < 2 {
+	if a.Mode != state.ModeReplicated || len(a.Tasks) != 1 || len(r.Target.EligibleNodes(a)) < 2 {
 		return ""
 	}
-	for _, n := range r.To.Takers(a) {
-		hasData := func(d data.Restored) bool { return d.Node == n.Declared && !d.Held.Shared && data.Uses(a, &d.Place) }
+	for _, n := range r.Target.EligibleNodes(a) {
+		hasData := func(d data.RestoredSource) bool {
+			return d.Node == n.Declared && !d.Source.Shared && data.ServiceMounts(a, &d.Destination)
+		}
 		isNamesake := func(o data.TargetNode) bool { return o.ID != n.ID && strings.EqualFold(o.Hostname, n.Hostname) }
 		switch {
-		case n.ID != a.Tasks[0].NodeID && !slices.ContainsFunc(r.List, hasData):
-		case !st.IsHostnameShared(n.Hostname) && !slices.ContainsFunc(r.To.Nodes, isNamesake):
+		case n.ID != a.Tasks[0].NodeID && !slices.ContainsFunc(r.Sources, hasData):
+		case !st.IsHostnameShared(n.Hostname) && !slices.ContainsFunc(r.Target.Nodes, isNamesake):
 			return string(state.HomeNamed(n.Hostname))
 		case n.Declared != nil:
 			return string(state.HomeOfBlock(n.Declared.Declared.Name))

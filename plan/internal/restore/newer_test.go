@@ -141,7 +141,7 @@ func TestAContinuedRecoveryStopsNoServiceThatWasDeployedSince(t *testing.T) {
 		st.Parts, st.Swarm.Applications = []state.Parts{b.parts}, []state.Application{{Name: "shop_added", Stack: "shop"}}
 		st.Swarm.Restores = []state.RestoreRecord{{ID: plantest.EpochA, Backup: b.night.ID, Repository: "local", Sources: []string{"volume.blog"},
 			Newer: map[string]string{"shop": b.hourly.ID}, NewerSpecs: true}}
-		st.Host("m1").DataRestores = []state.HostRestore{{ID: plantest.EpochA + "." + state.SourceKey("volume.shop"), Phase: state.RestoreDone}}
+		st.Host("m1").DataRestores = []state.HostRestore{{ID: plantest.EpochA + "." + state.SourceKeyOnHost("volume.shop"), Phase: state.RestoreDone}}
 	})))
 	if err != nil {
 		t.Fatal(err)

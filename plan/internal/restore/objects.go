@@ -65,7 +65,7 @@ type objectMade struct {
 // choose decides what becomes of each object that is asked for.
 func (b objectChoice) choose() {
 	b.asked, _ = selection.RequestedObjects(b.In.Only, b.In.Exclude, b.parts)
-	if b.finder.RefusesPartial(b.goal, b.from.Backup, b.asked) {
+	if b.finder.RefuseIfBackupIsPartial(b.goal, b.from.Backup, b.asked) {
 		b.refused = true
 		return
 	}
@@ -77,12 +77,12 @@ func (b objectChoice) choose() {
 }
 
 func (b *objectsBack) nothingToDo() {
-	b.AllThere = fmt.Sprintf("the swarm already has everything that you asked for, as in backup %s", b.parts.Backup)
+	b.NothingToDoSummary = fmt.Sprintf("the swarm already has everything that you asked for, as in backup %s", b.parts.Backup)
 	if len(b.asked) == 0 {
-		b.AllThere = fmt.Sprintf("the swarm already has everything that backup %s holds", b.parts.Backup)
+		b.NothingToDoSummary = fmt.Sprintf("the swarm already has everything that backup %s holds", b.parts.Backup)
 	}
 	if b.In.Restore == "latest" {
-		b.AllThere += ". If something was lost before that backup was made, name an older one (requeen backup list)"
+		b.NothingToDoSummary += ". If something was lost before that backup was made, name an older one (requeen backup list)"
 	}
 }
 
@@ -90,7 +90,7 @@ func (b *objectsBack) refuse(s state.Spec, remedy, format string, args ...any) {
 	b.refused = true
 	u := cluster.Unmet{Code: diag.PartUnfit, About: cluster.Goal{Value: "bring back " + s.Part() + " from backup " + b.parts.Backup}, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy}
 	if !slices.ContainsFunc(b.Plan.Unmet, func(o cluster.Unmet) bool { return o.Reason == u.Reason }) { // several services may need it
-		b.Unmet(u)
+		b.AddUnmetGoal(u)
 	}
 }
 
@@ -159,8 +159,8 @@ func (b objectChoice) take(s state.Spec, as, by string) {
 // named tells whether an object is asked for by itself.
 func (b *objectsBack) named(s state.Spec) bool {
 	return slices.ContainsFunc(b.In.Only, func(part string) bool {
-		pattern, _ := selection.Renamed(part)
-		return state.NamedBy([]string{pattern}, s.Part())
+		pattern, _ := selection.SplitRename(part)
+		return state.AnyPatternMatches([]string{pattern}, s.Part())
 	})
 }
 
@@ -200,13 +200,13 @@ func (b objectChoice) bringAlong(s state.Spec) {
 		b.Plan.Hazards = append(b.Plan.Hazards, RevertedHazard(s.Name, s.Fields["image"].Value))
 	}
 	if strings.HasSuffix(s.Fields["mode"].Value, "-job") {
-		b.Hazard(diag.WorkRepeats, 0, "", "Job %s runs again as soon as it is restored", s.Name)
+		b.AddHazard(diag.WorkRepeats, 0, "", "Job %s runs again as soon as it is restored", s.Name)
 	} else if s.Finished && s.Fields["mode"].Value == state.ModeReplicated {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
 			Text:   "Service " + s.Name + " had ended, and gets 0 replicas so that no task runs again.",
 			Remedy: "To run it again: docker service scale " + s.Name + "=1"})
 	} else if s.Finished {
-		b.Hazard(diag.WorkRepeats, 0, "", "Service %s had ended, and runs again as soon as it is restored", s.Name)
+		b.AddHazard(diag.WorkRepeats, 0, "", "Service %s had ended, and runs again as soon as it is restored", s.Name)
 	}
 }
 

@@ -53,9 +53,9 @@ func (b *objectsBack) serviceNeedsSource(a *state.Application, held state.Backup
 		return false
 	}
 	if len(a.Tasks) > 0 && b.from.Backup.HoldsPerNode(held) {
-		return data.WorkedWith(a, d, held)
+		return data.UsedCopyAtBackup(a, d, held)
 	}
-	return data.Uses(a, d)
+	return data.ServiceMounts(a, d)
 }
 
 // nodesWithSource returns the nodes on which a source currently exists for a service. A node other than the source's own
@@ -72,7 +72,7 @@ func (b *objectsBack) nodesWithSource(a *state.Application, held state.BackupDat
 
 // mayStartOn reports whether the swarm may schedule a task of a service on a node.
 func (b *objectsBack) mayStartOn(a *state.Application, n *cluster.Node) bool {
-	return slices.ContainsFunc(b.to.Takers(a), func(o data.TargetNode) bool { return o.Declared == n })
+	return slices.ContainsFunc(b.to.EligibleNodes(a), func(o data.TargetNode) bool { return o.Declared == n })
 }
 
 // mustRestoreForService reports whether a source has to be restored because a restored service needs it and no node has
@@ -88,13 +88,13 @@ func (b objectData) mustRestoreForService(a *state.Application, held state.Backu
 	}
 	d, _ := b.Cluster.Locator.PlaceOf(b.from.Backup, held)
 	n := b.Cluster.Membership.Node(d.Node)
-	return n == nil || n.Has(d, held) == state.Absent || n.Host.Storage != nil
+	return n == nil || n.PresenceOf(d, held) == state.Absent || n.Host.Storage != nil
 }
 
 // mayRestoreImplicitly reports whether a source may be restored without being named: it is not an image, the backup has
 // its data, and -exclude does not name it.
 func (b objectData) mayRestoreImplicitly(held state.BackupData) bool {
-	return held.Kind != state.DataImage && !held.Missing && !state.NamedBy(b.In.Exclude, held.ID())
+	return held.Kind != state.DataImage && !held.Missing && !state.AnyPatternMatches(b.In.Exclude, held.ID())
 }
 
 // missingSourcesToRestore returns the IDs of the volumes, directories and dumps that are restored because they are
@@ -102,7 +102,7 @@ func (b objectData) mayRestoreImplicitly(held state.BackupData) bool {
 func (b objectData) missingSourcesToRestore() (ids []string) {
 	var unchecked []string
 	services := b.plannedServices()
-	for _, held := range b.Selectable(b.from.Backup).Data {
+	for _, held := range b.WithSelectableSources(b.from.Backup).Data {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool {
 			return b.mustRestoreForService(a, held)
 		})
@@ -119,7 +119,7 @@ func (b objectData) missingSourcesToRestore() (ids []string) {
 	}
 	isBrought := func(id string) bool { return b.WantsPart(id) || slices.Contains(ids, id) }
 	for _, held := range b.from.Backup.Data {
-		isOpen := held.Dump != nil && !b.WantsPart(held.ID()) && !state.NamedBy(b.In.Exclude, held.ID())
+		isOpen := held.Dump != nil && !b.WantsPart(held.ID()) && !state.AnyPatternMatches(b.In.Exclude, held.ID())
 		if isOpen && b.mustLoadDump(held, isBrought) {
 			ids = append(ids, held.ID())
 		}
@@ -140,7 +140,7 @@ func (b objectData) missingSourcesToRestore() (ids []string) {
 func (b objectData) uncheckedContainers() (ids []string) {
 	for _, held := range b.from.Backup.Containers {
 		isOpen := slices.Contains(b.In.Only, selection.PartMissing) && !b.WantsPart(held.ID()) &&
-			!state.NamedBy(b.In.Exclude, held.ID())
+			!state.AnyPatternMatches(b.In.Exclude, held.ID())
 		if isOpen && b.Cluster.Locator.ContainerPresence(held) == state.Unknown {
 			ids = append(ids, held.ID())
 		}
@@ -152,37 +152,37 @@ func (b objectData) uncheckedContainers() (ids []string) {
 // lack. u is set if the restore is impossible.
 func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	r = data.Restore{
-		ID:      b.Data.NewRestoreID(b.from),
-		From:    b.from,
-		To:      b.to,
-		Replace: true,
-		Through: b.through,
-		Why:     "You asked for a data restore",
+		ID:                   b.Data.NewRestoreID(b.from),
+		From:                 b.from,
+		Target:               b.to,
+		ReplacesExistingData: true,
+		Manager:              b.through,
+		Reason:               "You asked for a data restore",
 	}
 	if !b.withData {
-		r.Why = "Data that services use is missing"
+		r.Reason = "Data that services use is missing"
 	}
 	gone := b.missingSourcesToRestore()
 	if b.finder.ChoosesBackupAutomatically() && slices.Contains(b.In.Only, selection.PartMissing) {
 		b.search.WarnOfEarlierDeletions(b.from.Backup)
 	}
-	if r.List, u = b.places.Restorable(b.from,
+	if r.Sources, u = b.places.RestorableSources(b.from,
 		func(id string) bool { return b.WantsPart(id) || slices.Contains(gone, id) }); u != nil {
 		return r, u
 	}
-	for i := range r.List {
-		r.List[i].Fills = slices.Contains(gone, r.List[i].Held.ID())
+	for i := range r.Sources {
+		r.Sources[i].OnlyIfMissing = slices.Contains(gone, r.Sources[i].Source.ID())
 	}
 	// The swarm's record takes from the last source whether the restore replaces existing data, so those sources go
 	// last.
-	slices.SortStableFunc(r.List, func(x, y data.Restored) int {
+	slices.SortStableFunc(r.Sources, func(x, y data.RestoredSource) int {
 		return fillsEmptyLocationRank(y) - fillsEmptyLocationRank(x)
 	})
-	if u = b.places.Former(b.goal, &r); u != nil {
+	if u = b.places.TakeOverInterruptedRestores(b.goal, &r); u != nil {
 		return r, u
 	}
-	b.constrainServicesToDataNodes(r.List)
-	b.warnOfWritesLeftBehind(r.List)
+	b.constrainServicesToDataNodes(r.Sources)
+	b.warnOfWritesLeftBehind(r.Sources)
 	b.choice().warnOfUnschedulableServices()
 	for _, a := range b.plannedServices() {
 		a.Tasks = nil
@@ -197,8 +197,8 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 	b.refuseIfDataNodeLost(r)
 	b.lacks, u = b.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
 		isMissing := slices.Contains(b.In.Only, selection.PartMissing) &&
-			b.Cluster.Locator.ContainerPresence(c.Held) == state.Absent
-		return isMissing || b.WantsPart(c.Held.ID())
+			b.Cluster.Locator.ContainerPresence(c.Record) == state.Absent
+		return isMissing || b.WantsPart(c.Record.ID())
 	})
 	b.choice().chooseNetworksAndConnections(r)
 	return r, u
@@ -206,8 +206,8 @@ func (b objectData) chooseData() (r data.Restore, u *cluster.Unmet) {
 
 // fillsEmptyLocationRank returns a sort key: 1 for a source that only fills an empty location, and 0 for one that
 // replaces data.
-func fillsEmptyLocationRank(d data.Restored) int {
-	if d.Fills {
+func fillsEmptyLocationRank(d data.RestoredSource) int {
+	if d.OnlyIfMissing {
 		return 1
 	}
 	return 0
@@ -216,15 +216,15 @@ func fillsEmptyLocationRank(d data.Restored) int {
 // missingImages returns the loads of the images that -only does not name, but that a restored service needs or that
 // -only=missing finds missing.
 func (b objectData) missingImages() (list []data.ImageLoad) {
-	unnamed := func(id string) bool { return !b.WantsPart(id) && !state.NamedBy(b.In.Exclude, id) }
+	unnamed := func(id string) bool { return !b.WantsPart(id) && !state.AnyPatternMatches(b.In.Exclude, id) }
 	services := b.plannedServices()
 	for _, load := range b.images.ImageLoads(b.from.Backup, b.to, unnamed, false) {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool {
-			return a.Image == load.Held.Image.Reference
+			return a.Image == load.Source.Image.Reference
 		})
-		isGone := len(load.Waiting) > 0 || b.Cluster.Locator.Presence(b.from.Backup, load.Held) == state.Absent &&
-			!b.isUsedOnlyByExcludedServices(load.Held.Image)
-		load.Fills = true
+		isGone := len(load.WaitingServices) > 0 || b.Cluster.Locator.Presence(b.from.Backup, load.Source) == state.Absent &&
+			!b.isUsedOnlyByExcludedServices(load.Source.Image)
+		load.OnlyIfMissing = true
 		if isNeeded || isGone && slices.Contains(b.In.Only, selection.PartMissing) {
 			list = append(list, load)
 		}
@@ -243,7 +243,7 @@ func (b objectData) isUsedOnlyByExcludedServices(image *state.BackupImage) bool 
 // has adapted it, to a local image tag or to a replacement node.
 func (b *objectsBack) wasAdaptedByRestore(path string, now, held state.Spec) bool {
 	if image := held.Fields["image"].Value; path == "image" {
-		return state.IsPinned(image) && now.Fields["image"].Value == state.LocalTag(image)
+		return state.IsPinnedImage(image) && now.Fields["image"].Value == state.LoadedImageTag(image)
 	}
 	sorted := func(list []string) string { return strings.Join(slices.Sorted(slices.Values(list)), ",") }
 	return path == "constraints" && len(b.to.Successions) > 0 &&
@@ -259,10 +259,10 @@ func (b objectData) mustLoadDump(held state.BackupData, isRestored func(id strin
 	switch files := b.Cluster.Locator.DumpedFilesPresence(held); {
 	case cluster.IsRestorePending(b.Cluster.Observed, held.ID()):
 		return slices.ContainsFunc(b.asked, isService) || slices.Contains(b.In.Only, selection.PartMissing)
-	case at < 0 || b.places.IsRedundant(b.from.Backup, held, isRestored):
+	case at < 0 || b.places.IsRedundantSource(b.from.Backup, held, isRestored):
 	case files == state.Present &&
 		b.mayStartOn(serviceFromSpec(b.made[at].Spec), b.Cluster.Membership.Successor(held.Node, held.NodeID)):
-		b.Data.KeptDumpHazard(b.from.Backup, held)
+		b.Data.WarnOfSkippedDump(b.from.Backup, held)
 	case files != state.Absent:
 		b.refuse(b.made[at].Spec, fmt.Sprintf("To load the dump, add %s to -only. "+
 			"To start the service with whatever data it finds: -exclude=%[1]s", held.ID()),
@@ -296,7 +296,7 @@ func (b objectData) chooseImages() *cluster.Unmet {
 		}
 	}
 	b.updated = lists.Filter(b.updated, func(o objectMade) bool { return len(o.changes) > 0 })
-	return b.images.GoneImages(b.goal)
+	return b.images.RefuseUnavailableImages(b.goal)
 }
 
 // pinImageInUpdate makes the update of a live service set the image pin. It records no change if the service already has

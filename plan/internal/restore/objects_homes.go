@@ -22,7 +22,7 @@ import (
 // nodesWithServiceData returns the nodes whose local disks will hold a service's non-disposable data after the plan. It
 // returns none for a service that runs on another node than its data and gets no data restored, because a person has to
 // choose between the copies.
-func (b *objectsBack) nodesWithServiceData(o objectMade, restored []data.Restored) []*cluster.Node {
+func (b *objectsBack) nodesWithServiceData(o objectMade, restored []data.RestoredSource) []*cluster.Node {
 	return b.nodesWithMatchingData(o, restored, func(held state.BackupData) bool {
 		return !b.Cluster.Durability.IsDisposableCopy(held)
 	})
@@ -31,7 +31,7 @@ func (b *objectsBack) nodesWithServiceData(o objectMade, restored []data.Restore
 // nodesWithMatchingData returns the nodes whose local disks will hold a service's data after the plan, considering only
 // the backed-up sources that satisfy counts. If those give no node, it uses the service's recorded data homes.
 func (b *objectsBack) nodesWithMatchingData(
-	o objectMade, restored []data.Restored, counts func(state.BackupData) bool,
+	o objectMade, restored []data.RestoredSource, counts func(state.BackupData) bool,
 ) (nodes []*cluster.Node) {
 	if o.Kind != "service" {
 		return nil
@@ -47,10 +47,10 @@ func (b *objectsBack) nodesWithMatchingData(
 		if isShared || !b.serviceNeedsSource(a, held) {
 			continue
 		}
-		if !data.UsesAsData(a, d) || !counts(held) {
+		if !data.ServiceMountsAsData(a, d) || !counts(held) {
 			continue
 		}
-		if at := slices.IndexFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() }); at >= 0 {
+		if at := slices.IndexFunc(restored, func(d data.RestoredSource) bool { return d.Source.ID() == held.ID() }); at >= 0 {
 			nodes = lists.AppendNew(nodes, restored[at].Node)
 		} else if !exists && !b.isSourceAbandoned(a, held) {
 			nodes = lists.AppendNew(nodes, b.nodesWithSource(a, held)...)
@@ -60,14 +60,14 @@ func (b *objectsBack) nodesWithMatchingData(
 		return nodes
 	}
 	for _, h := range b.Cluster.Homes.All().OfService(o.Name) {
-		isGivenUp := !exists && state.NamedBy(b.In.Exclude, h.ID)
-		if h.IsShare() || isGivenUp || !data.Uses(a, cluster.PlaceNamed(h.ID)) {
+		isGivenUp := !exists && state.AnyPatternMatches(b.In.Exclude, h.ID)
+		if h.IsShare() || isGivenUp || !data.ServiceMounts(a, cluster.SourceFromID(h.ID)) {
 			continue
 		}
-		if h.StartsAway {
+		if h.StartsOutsideHome {
 			return nil
 		}
-		nodes = lists.AppendNew(nodes, lists.Map(h.StartOn, b.Cluster.Membership.NodeOfHost)...)
+		nodes = lists.AppendNew(nodes, lists.Map(h.StartHosts, b.Cluster.Membership.NodeOfHost)...)
 	}
 	return nodes
 }
@@ -76,8 +76,8 @@ func (b *objectsBack) nodesWithMatchingData(
 // the ones that hold its current data.
 func (b *objectsBack) lastNodesOutsideDataHome(service string) (nodes []*cluster.Node) {
 	for _, h := range b.Cluster.Homes.All().OfService(service) {
-		if h.StartsAway && len(h.Away) == 0 {
-			nodes = lists.AppendNew(nodes, lists.Map(h.StartOn, b.Cluster.Membership.NodeOfHost)...)
+		if h.StartsOutsideHome && len(h.MisplacedHosts) == 0 {
+			nodes = lists.AppendNew(nodes, lists.Map(h.StartHosts, b.Cluster.Membership.NodeOfHost)...)
 		}
 	}
 	return nodes
@@ -87,13 +87,13 @@ func (b *objectsBack) lastNodesOutsideDataHome(service string) (nodes []*cluster
 // any node that has it.
 func (b *objectsBack) isSourceAbandoned(a *state.Application, held state.BackupData) bool {
 	mayStart := func(n *cluster.Node) bool { return b.mayStartOn(a, n) }
-	return state.NamedBy(b.In.Exclude, held.ID()) && !slices.ContainsFunc(b.nodesWithSource(a, held), mayStart)
+	return state.AnyPatternMatches(b.In.Exclude, held.ID()) && !slices.ContainsFunc(b.nodesWithSource(a, held), mayStart)
 }
 
 // startNodeID returns the ID of the node to which a restored service is temporarily constrained until it runs: the only
 // node that has or gets the service's data. It returns "" if the swarm may choose. A service that is not expected to
 // run gets no constraint, because the constraint would never be removed.
-func (b *objectsBack) startNodeID(o objectMade, restored []data.Restored) string {
+func (b *objectsBack) startNodeID(o objectMade, restored []data.RestoredSource) string {
 	a := serviceFromSpec(o.Spec)
 	live := b.Cluster.Workloads.Application(o.Name)
 	runsNow := live != nil && live.Ran()
@@ -115,8 +115,8 @@ func (b *objectsBack) startNodeID(o objectMade, restored []data.Restored) string
 		return ""
 	}
 	isOther := func(n data.TargetNode) bool { return n.Declared != homes[0] }
-	if len(placement.Unfulfilled(homes[0].Entry, b.adaptedConstraints(o.Spec))) > 0 ||
-		!slices.ContainsFunc(b.to.Takers(a), isOther) {
+	if len(placement.UnsatisfiedConstraints(homes[0].Entry, b.adaptedConstraints(o.Spec))) > 0 ||
+		!slices.ContainsFunc(b.to.EligibleNodes(a), isOther) {
 		return ""
 	}
 	return homes[0].Entry.ID
@@ -139,7 +139,7 @@ func taskNodeCount(s state.Spec) int {
 
 // constrainServicesToDataNodes replaces the backed-up placement constraints that would keep services away from their
 // data.
-func (b objectData) constrainServicesToDataNodes(restored []data.Restored) {
+func (b objectData) constrainServicesToDataNodes(restored []data.RestoredSource) {
 	for _, list := range [][]objectMade{b.made, b.updated} {
 		for i, o := range list {
 			homes := b.nodesWithServiceData(o, restored)
@@ -159,9 +159,9 @@ func (b objectData) constrainServicesToDataNodes(restored []data.Restored) {
 // constrainedDisposableDataNodes returns the node to which a service's disposable data is restored, if the service's
 // current constraints allow only that node. It returns nil otherwise. Disposable data justifies keeping a constraint,
 // but not adding one.
-func (b objectData) constrainedDisposableDataNodes(o objectMade, restored []data.Restored) []*cluster.Node {
+func (b objectData) constrainedDisposableDataNodes(o objectMade, restored []data.RestoredSource) []*cluster.Node {
 	isRestored := func(held state.BackupData) bool {
-		return slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() })
+		return slices.ContainsFunc(restored, func(d data.RestoredSource) bool { return d.Source.ID() == held.ID() })
 	}
 	if len(o.now.Constraints) == 0 || len(b.Cluster.Homes.All().OfService(o.Name)) > 0 {
 		return nil
@@ -189,7 +189,7 @@ func (b objectData) constraintsToStayOnNodes(o objectMade, homes []*cluster.Node
 	case mayLeave && isTiedNow:
 		return o.now.Constraints
 	case mustLeave && len(homes) == 1 && (o.now.ID != "" || serviceFromSpec(o.Spec).Ran()):
-		away := placement.Unfulfilled(homes[0].Entry, held)
+		away := placement.UnsatisfiedConstraints(homes[0].Entry, held)
 		kept := lists.Filter(held, func(c string) bool { return !slices.Contains(away, c) })
 		return append(kept, b.Cluster.Observed.Tie(homes[0].Entry))
 	}
@@ -203,7 +203,7 @@ func (b objectData) nodeIDsSatisfying(constraints []string) (ids []string) {
 		isCurrent := !n.Down() || slices.ContainsFunc(b.Cluster.Membership.Nodes, func(o *cluster.Node) bool {
 			return isSwarmMember(o) && o.Entry.ID == n.ID
 		})
-		if isCurrent && len(placement.Unfulfilled(&n, constraints)) == 0 {
+		if isCurrent && len(placement.UnsatisfiedConstraints(&n, constraints)) == 0 {
 			ids = append(ids, n.ID)
 		}
 	}
@@ -235,21 +235,21 @@ func (b objectData) replaceConstraints(o *objectMade, constraints []string, home
 
 // warnOfWritesLeftBehind warns about the data that a service has written on another node than its data home (the node
 // with its current data), if the restore moves the service away from that node.
-func (b objectData) warnOfWritesLeftBehind(restored []data.Restored) {
+func (b objectData) warnOfWritesLeftBehind(restored []data.RestoredSource) {
 	for _, o := range slices.Concat(b.made, b.updated) {
 		if o.Kind != "service" {
 			continue
 		}
 		for _, h := range b.Cluster.Homes.All().OfService(o.Name) {
-			if slices.ContainsFunc(restored, func(d data.Restored) bool { return d.Held.ID() == h.ID }) {
+			if slices.ContainsFunc(restored, func(d data.RestoredSource) bool { return d.Source.ID() == h.ID }) {
 				continue
 			}
 			if isRemoved := o.now.ID == ""; isRemoved { // The service will start on its data home.
 				b.warnOfUnresolvedCopies(h)
 			}
-			for _, host := range h.StartOn {
+			for _, host := range h.StartHosts {
 				entry := b.Cluster.Membership.EntryByID(host.NodeID)
-				if h.StartsAway && entry != nil && len(placement.Unfulfilled(entry, o.Constraints)) > 0 {
+				if h.StartsOutsideHome && entry != nil && len(placement.UnsatisfiedConstraints(entry, o.Constraints)) > 0 {
 					b.warnOfCopyLeftBehind(h, host,
 						"That copy is not deleted. If the service needs those writes, see the choices first: "+
 							"requeen status")
@@ -262,7 +262,7 @@ func (b objectData) warnOfWritesLeftBehind(restored []data.Restored) {
 // warnOfUnresolvedCopies warns that a removed service has left newer writes on other nodes, and that nobody has chosen
 // between the copies yet.
 func (b objectData) warnOfUnresolvedCopies(h cluster.Home) {
-	for _, host := range h.LeftHosts() {
+	for _, host := range h.ConflictingHosts() {
 		n, id := b.Cluster.Membership.NodeOfHost(host), h.ID+"@"+host.Name
 		holder := b.Cluster.History.NewestBackup(func(backup *state.Backup) bool { return backup.Holds(id) })
 		if n != nil && !n.HasNoCopy(h.ID) {
@@ -283,9 +283,9 @@ func (b objectData) warnOfCopyLeftBehind(h cluster.Home, host state.HomeHost, re
 
 // refuseIfDataNodeInactive refuses each service that needs a new task while the node with its data accepts no tasks.
 func (b objectData) refuseIfDataNodeInactive(r data.Restore) {
-	mayRestart := len(r.List)+len(r.Images) > 0 // A loaded image may get another reference.
+	mayRestart := len(r.Sources)+len(r.Images) > 0 // A loaded image may get another reference.
 	for _, o := range slices.Concat(b.made, b.updated) {
-		home := b.Cluster.Membership.EntryByID(b.startNodeID(o, r.List))
+		home := b.Cluster.Membership.EntryByID(b.startNodeID(o, r.Sources))
 		if home == nil || home.TakesTasks() || b.refused {
 			continue
 		}
@@ -313,13 +313,13 @@ func (b objectData) refuseIfDataNodeLost(r data.Restore) {
 			continue
 		}
 		for _, h := range b.Cluster.Homes.All().OfService(o.Name) {
-			place := cluster.PlaceNamed(h.ID)
-			isRestored := slices.ContainsFunc(r.List, func(d data.Restored) bool {
-				isSameVolume := place.Volume != "" && d.Place.Volume == place.Volume
-				coversPath := place.Path != "" && d.Place.Path != "" && state.Within(place.Path, d.Place.Path)
+			place := cluster.SourceFromID(h.ID)
+			isRestored := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool {
+				isSameVolume := place.Volume != "" && d.Destination.Volume == place.Volume
+				coversPath := place.Path != "" && d.Destination.Path != "" && state.IsPathWithin(place.Path, d.Destination.Path)
 				return isSameVolume || coversPath || d.IsDump()
 			})
-			isNeeded := data.Uses(serviceFromSpec(o.Spec), place) && !h.IsShare() && !state.NamedBy(b.In.Exclude, h.ID)
+			isNeeded := data.ServiceMounts(serviceFromSpec(o.Spec), place) && !h.IsShare() && !state.AnyPatternMatches(b.In.Exclude, h.ID)
 			hasOnlyLostHosts := len(h.Hosts) > 0 && lists.Count(h.Hosts, isLost) == len(h.Hosts) && len(h.Others) == 0
 			if isNeeded && hasOnlyLostHosts && !isRestored && !b.refused {
 				b.refuse(o.Spec, "Restore that data from another backup first. To abandon the data and start "+
@@ -351,6 +351,6 @@ func nodesSourceMovedTo(c *cluster.Cluster, b *state.Backup, held state.BackupDa
 		return nil
 	}
 	return lists.Filter(lists.Map(c.Homes.LiveNodeNames(b, held, place), c.Membership.Node), func(n *cluster.Node) bool {
-		return n != nil && n.Declared.Name != place.Node && n.Has(place, held) != state.Absent
+		return n != nil && n.Declared.Name != place.Node && n.PresenceOf(place, held) != state.Absent
 	})
 }

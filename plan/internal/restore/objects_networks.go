@@ -26,7 +26,7 @@ func (b objectChoice) chooseNetworksAndConnections(r data.Restore) {
 		return slices.ContainsFunc(slices.Concat(b.made, b.updated),
 			func(o objectMade) bool { return o.Part() == a.Part() }) ||
 			slices.ContainsFunc(r.Containers, func(c data.Container) bool {
-				return c.Held.ID() == a.Part() && !c.IsThere()
+				return c.Record.ID() == a.Part() && !c.ExistsOnNode()
 			})
 	}
 	for _, own := range b.parts.HeldAttachments {
@@ -59,7 +59,7 @@ func (b objectChoice) chooseNetworksAndConnections(r data.Restore) {
 // isExcluded reports whether -exclude names an attachment's service or container, its application or its network.
 func (b objectChoice) isExcluded(a state.Attachment) bool {
 	return slices.ContainsFunc(selection.AttachmentParts(a), func(part string) bool {
-		return state.NamedBy(b.In.Exclude, part)
+		return state.AnyPatternMatches(b.In.Exclude, part)
 	})
 }
 
@@ -120,8 +120,8 @@ func (b objectWriter) addNetworkConnectionStep(r *data.Restore) {
 		pairs = append(pairs, a.Name+" to the network "+a.Network)
 		if a.Node == "" && b.Cluster.Workloads.Application(a.Name).Ran() {
 			risk, note = document.Interrupts, " This replaces the tasks of each reconnected service."
-			r.Wait.Services = lists.AppendNew(r.Wait.Services, a.Name)
-			notices = lists.AppendNew(notices, b.StopFirstNotice(a.Name, b.StartsFirst(a.Name)))
+			r.ExtraWait.Services = lists.AppendNew(r.ExtraWait.Services, a.Name)
+			notices = lists.AppendNew(notices, b.StopFirstNotice(a.Name, b.HasStartFirstOrder(a.Name)))
 		}
 	}
 	r.Objects.Rest.Steps = append(r.Objects.Rest.Steps, data.Definition{
@@ -186,7 +186,7 @@ func (b objectChoice) warnOfDifferingNetwork(live state.Spec, changes []specdiff
 	held := selection.Find(b.parts.Held, live.Part())
 	// A different subnet alone is an adaptation, and needs no follow-up task.
 	if held == nil || selection.IsObjectExcluded(b.In.Exclude, *held) || len(differences(live, *held)) == 0 {
-		b.Hazard(diag.NotAsItWas, 0, "", "%s", text)
+		b.AddHazard(diag.NotAsItWas, 0, "", "%s", text)
 		return
 	}
 	b.reportMissing(text, "Unless you want to keep the current network (-exclude="+live.Part()+
@@ -240,7 +240,7 @@ func (b objectChoice) assignFreeSubnets(o *objectMade) bool {
 	other := b.networkUsingSubnet(taken[0])
 	o.otherSubnet = len(o.Subnets) == 1 && isIPv4(taken[0])
 	if o.otherSubnet {
-		b.Hazard(diag.NotAsItWas, 0, "",
+		b.AddHazard(diag.NotAsItWas, 0, "",
 			"Network %s gets another subnet, because network %s now uses its old one, %s", o.Name, other, taken[0])
 		return true
 	}
@@ -262,7 +262,7 @@ func (b objectChoice) assignFreeSubnets(o *objectMade) bool {
 		}
 		o.subnets = append(o.subnets, subnet)
 	}
-	b.Hazard(diag.NotAsItWas, 0, "", "Network %s gets the subnets %s, because network %s now uses %s",
+	b.AddHazard(diag.NotAsItWas, 0, "", "Network %s gets the subnets %s, because network %s now uses %s",
 		o.Name, words.List(o.subnets), other, words.List(taken))
 	return true
 }
@@ -275,7 +275,7 @@ func isIPv4(subnet string) bool {
 // networkUsingSubnet returns the name of a live network that overlaps a subnet, or "" if there is none.
 func (b objectChoice) networkUsingSubnet(subnet string) string {
 	for _, o := range b.parts.Live {
-		if o.Kind == "network" && state.Overlapping([]string{subnet}, o.Subnets) != "" {
+		if o.Kind == "network" && state.FirstOverlappingSubnet([]string{subnet}, o.Subnets) != "" {
 			return o.Name
 		}
 	}
@@ -302,7 +302,7 @@ func (b objectChoice) firstFreeSubnet(reserved []string) string {
 			continue
 		}
 		for at := pool.Masked().Addr(); at.IsValid() && pool.Contains(at); at = addressAfterSubnet(at, bits) {
-			if subnet := netip.PrefixFrom(at, bits).String(); state.Overlapping([]string{subnet}, used) == "" {
+			if subnet := netip.PrefixFrom(at, bits).String(); state.FirstOverlappingSubnet([]string{subnet}, used) == "" {
 				return subnet
 			}
 		}

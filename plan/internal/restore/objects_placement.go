@@ -44,7 +44,7 @@ func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
 func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 	for _, d := range b.volumesOf(s) {
 		other := b.finder.NewestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
-		if other == nil || state.NamedBy(b.In.Exclude, d.ID()) {
+		if other == nil || state.AnyPatternMatches(b.In.Exclude, d.ID()) {
 			continue
 		}
 		n := b.Cluster.Membership.Node(d.Node)
@@ -52,7 +52,7 @@ func (b objectChoice) refuseStartWithEmptyVolume(s state.Spec) {
 			b.refuse(s, remedy+". To restore everything else: -exclude="+s.Part(),
 				"Service %s could start with an empty volume on another node: "+
 					"%s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
-		} else if n != nil && n.Has(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
+		} else if n != nil && n.PresenceOf(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
 			b.refuse(s, fmt.Sprintf("To start it with an empty volume: -exclude=%s. Or restore its data first: "+
 				"requeen plan -restore=%s -only=%[1]s", d.ID(), other.Backup.ID),
 				"Service %s would start with an empty volume: "+
@@ -92,12 +92,12 @@ func (b objectChoice) whyVolumeNodeIsUnavailable(s state.Spec, d *cluster.Source
 // where the service would find an empty volume.
 func (b *objectsBack) mayStartAwayFromVolume(s state.Spec, d *cluster.Source) bool {
 	n := b.Cluster.Membership.Node(d.Node)
-	if n == nil || state.AnySourceMatches(s.Shared, d.Volume) || s.Fields["mode"].Value == state.ModeGlobal {
+	if n == nil || state.AnyMountSourceMatches(s.Shared, d.Volume) || s.Fields["mode"].Value == state.ModeGlobal {
 		return false
 	}
 	return slices.ContainsFunc(b.parts.Live, func(o state.Spec) bool {
 		isOtherNode := o.Kind == "node" && b.Cluster.Membership.NodeByEntryID(o.ID) != n
-		return isOtherNode && len(placement.Unfulfilled(b.swarmNodeFromSpec(o), b.adaptedConstraints(s))) == 0
+		return isOtherNode && len(placement.UnsatisfiedConstraints(b.swarmNodeFromSpec(o), b.adaptedConstraints(s))) == 0
 	})
 }
 
@@ -116,10 +116,10 @@ func (b objectWriter) warnIfNotConstrainedToVolume(o objectMade) {
 	volumes := b.volumesOf(s)
 	for _, d := range volumes {
 		n := b.Cluster.Membership.Node(d.Node)
-		if o.home != "" || !isSwarmMember(n) || state.AnySourceMatches(s.Shared, d.Volume) {
+		if o.home != "" || !isSwarmMember(n) || state.AnyMountSourceMatches(s.Shared, d.Volume) {
 			continue
 		}
-		if away := placement.Unfulfilled(n.Entry, b.adaptedConstraints(s)); len(away) > 0 {
+		if away := placement.UnsatisfiedConstraints(n.Entry, b.adaptedConstraints(s)); len(away) > 0 {
 			isItsVolume := d.Found || slices.Contains(d.Quiesce, s.Name) // Otherwise it may have its own volume.
 			if s.Fields["mode"].Value != state.ModeGlobal && isItsVolume {
 				b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
@@ -127,7 +127,7 @@ func (b objectWriter) warnIfNotConstrainedToVolume(o objectMade) {
 					Node: d.Node,
 					Text: fmt.Sprintf("Service %s can't start on %s, the node for its volume %s: %s %s that node.",
 						s.Name, d.Node, d.Volume, words.List(away), words.Plural(len(away), "excludes", "exclude")),
-					Remedy: b.Data.LetStart(n, away, s.Name, false),
+					Remedy: b.Data.StartOnNodeRemedy(n, away, s.Name, false),
 				})
 			}
 			continue
@@ -165,7 +165,7 @@ func (b *objectsBack) eligibleNodeIDs(s state.Spec) (ids []string) {
 			continue
 		}
 		if node := b.swarmNodeFromSpec(n); node.TakesTasks() &&
-			len(placement.Unfulfilled(node, b.adaptedConstraints(s))) == 0 {
+			len(placement.UnsatisfiedConstraints(node, b.adaptedConstraints(s))) == 0 {
 			ids = append(ids, n.ID)
 		}
 	}
@@ -176,7 +176,7 @@ func (b *objectsBack) eligibleNodeIDs(s state.Spec) (ids []string) {
 func (b objectChoice) warnOfUnschedulableServices() {
 	meets := func(constraint string) bool {
 		return slices.ContainsFunc(b.parts.Live, func(n state.Spec) bool {
-			return n.Kind == "node" && len(placement.Unfulfilled(b.swarmNodeFromSpec(n), []string{constraint})) == 0
+			return n.Kind == "node" && len(placement.UnsatisfiedConstraints(b.swarmNodeFromSpec(n), []string{constraint})) == 0
 		})
 	}
 	// one groups services by a single constraint that no node satisfies. together groups those for which only the
@@ -199,12 +199,12 @@ each:
 	}
 	for _, constraint := range one.what {
 		who := one.names[constraint]
-		b.Hazard(diag.NotAsItWas, 0, "", "%s will not start: no node meets %s constraint %s any more",
+		b.AddHazard(diag.NotAsItWas, 0, "", "%s will not start: no node meets %s constraint %s any more",
 			Services(who), words.Plural(len(who), "its", "their"), constraint)
 	}
 	for _, constraints := range together.what {
 		who := together.names[constraints]
-		b.Hazard(diag.NotAsItWas, 0, "", "%s will not start: no active node meets all of %s constraints (%s)",
+		b.AddHazard(diag.NotAsItWas, 0, "", "%s will not start: no active node meets all of %s constraints (%s)",
 			Services(who), words.Plural(len(who), "its", "their"), constraints)
 	}
 }
@@ -402,7 +402,7 @@ func (b objectChoice) warnOfHostPortShortage(planned []objectMade, stay []state.
 			}
 		}
 		if len(nodes) > 0 && tasks > len(nodes) { // A service with no node at all has its own warning.
-			b.Hazard(diag.NotAsItWas, 0, "",
+			b.AddHazard(diag.NotAsItWas, 0, "",
 				"Not all tasks of %s will start: each needs port %s on its node, and only %s can run them",
 				words.List(names), port, words.Count(len(nodes), "node", "nodes"))
 		}

@@ -66,35 +66,35 @@ func differences(now, held state.Spec) []specdiff.Field {
 func (b objectWriter) steps(r data.Restore) {
 	adapted := lists.Map(b.plannedServices(), func(a *state.Application) string { return a.Name })
 	for _, load := range r.Images {
-		adapted = append(adapted, load.Waiting...)
+		adapted = append(adapted, load.WaitingServices...)
 	}
-	r.Objects, r.Wait.Faults = b.definitions(r, adapted), b.lacks
+	r.Objects, r.ExtraWait.Faults = b.definitions(r, adapted), b.lacks
 	for _, o := range slices.Concat(b.made, b.updated) {
 		if b.isAwaited(o.Spec) {
-			r.Wait.Services, r.Objects.Services = append(r.Wait.Services, o.Name), append(r.Objects.Services, document.ObjectBack{Name: o.Name, ID: o.ID})
+			r.ExtraWait.Services, r.Objects.Services = append(r.ExtraWait.Services, o.Name), append(r.Objects.Services, document.ObjectBack{Name: o.Name, ID: o.ID})
 		}
 	}
 	b.addNetworkConnectionStep(&r)
-	b.Data.RestoreSteps(r)
+	b.Data.AddRestoreSteps(r)
 	b.warnOfObjects()
 }
 
 // definitions returns the steps of the objects. The servers of a restore's dumps are made and fed before their clients.
 func (b objectWriter) definitions(r data.Restore, adapted []string) *data.Objects {
 	for i, o := range b.made {
-		b.made[i].home = b.startNodeID(o, r.List)
+		b.made[i].home = b.startNodeID(o, r.Sources)
 	}
 	for i, o := range b.updated {
-		b.updated[i].home = b.startNodeID(o, r.List)
+		b.updated[i].home = b.startNodeID(o, r.Sources)
 	}
 	all := &data.Objects{}
-	servers := lists.Map(lists.Filter(r.List, data.Restored.IsDump), func(d data.Restored) string { return d.Place.Dump.Service })
-	all.Servers.Adapted, all.Rest.Adapted = servers, lists.Filter(adapted, func(name string) bool { return !slices.Contains(servers, name) })
-	for _, list := range []*data.Definitions{&all.Servers, &all.Networks, &all.Rest} {
+	servers := lists.Map(lists.Filter(r.Sources, data.RestoredSource.IsDump), func(d data.RestoredSource) string { return d.Destination.Dump.Service })
+	all.DatabaseServers.ServicesToAdapt, all.Rest.ServicesToAdapt = servers, lists.Filter(adapted, func(name string) bool { return !slices.Contains(servers, name) })
+	for _, list := range []*data.Definitions{&all.DatabaseServers, &all.Networks, &all.Rest} {
 		list.Steps = b.objectSteps(func(o objectMade) bool {
 			switch {
 			case len(servers) > 0 && (o.Kind != "service" || slices.Contains(servers, o.Name)):
-				return list == &all.Servers
+				return list == &all.DatabaseServers
 			case o.Kind == "network" && len(r.Containers) > 0:
 				return list == &all.Networks
 			}
@@ -134,7 +134,7 @@ func (b objectWriter) warnOfObjects() {
 	}
 	for _, settings := range lost.what {
 		who := lost.names[settings]
-		b.Hazard(diag.NotAsItWas, 0, "", "%s %s restored without %s %s: this swarm's engines "+
+		b.AddHazard(diag.NotAsItWas, 0, "", "%s %s restored without %s %s: this swarm's engines "+
 			"are older than Docker 29, which introduced that setting",
 			Services(who), words.Plural(len(who), "is", "are"), words.Plural(len(who), "its", "their"), settings)
 	}
@@ -156,7 +156,7 @@ func (b objectWriter) update(o objectMade) data.Definition {
 	}
 	d.Step.Reason += notice
 	d.Step.Notice = strings.TrimSpace(notice)
-	d.Changes = o.Name + ": " + strings.Join(lists.Map(o.changes, changed), "; ")
+	d.ChangeDescription = o.Name + ": " + strings.Join(lists.Map(o.changes, changed), "; ")
 	return d
 }
 
@@ -205,12 +205,12 @@ func (b objectWriter) images() {
 		image := o.Fields["image"].Value
 		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing && d.Image.Reference == image })
 		isKnown := isHeld || len(b.Plan.ImageOf(o.Name).IDs) > 0
-		if image != "" && !state.IsPinned(image) && !isKnown {
+		if image != "" && !state.IsPinnedImage(image) && !isKnown {
 			tagged = append(tagged, o.Name)
 		}
 	}
 	if len(tagged) > 0 {
-		b.Hazard(diag.NotAsItWas, 0, "", "The image tag of %s may point to a different image now, "+
+		b.AddHazard(diag.NotAsItWas, 0, "", "The image tag of %s may point to a different image now, "+
 			"because the backup did not record a digest", words.Few(tagged, 8))
 	}
 }
@@ -257,7 +257,7 @@ func (b objectWriter) drivers() {
 	}
 	for _, driver := range lacking.what {
 		who := lacking.names[driver]
-		b.Hazard(diag.NotAsItWas, 0, "", "No node has %s%s %s %s", driver, words.Plural(len(who), "", "s"), words.Few(who, 8), words.Plural(len(who), "needs", "need"))
+		b.AddHazard(diag.NotAsItWas, 0, "", "No node has %s%s %s %s", driver, words.Plural(len(who), "", "s"), words.Few(who, 8), words.Plural(len(who), "needs", "need"))
 	}
 	for _, driver := range values.what {
 		b.valuesFrom(driver, values.names[driver])
@@ -279,7 +279,7 @@ func (b objectWriter) valuesFrom(driver string, secrets []string) {
 	if len(lack) == 1 {
 		leader = lack[0]
 	}
-	b.Hazard(diag.NotAsItWas, 0, "", "%s %s from the driver %s, which %s %s not have. While %s leads the swarm, no task with %s starts",
+	b.AddHazard(diag.NotAsItWas, 0, "", "%s %s from the driver %s, which %s %s not have. While %s leads the swarm, no task with %s starts",
 		words.Plural(len(secrets), "Secret ", "Secrets ")+words.Few(secrets, 8), words.Plural(len(secrets), "gets its value", "get their values"), driver,
 		words.List(lack), words.Plural(len(lack), "does", "do"), leader, words.Plural(len(secrets), "the secret", "one of these secrets"))
 }

@@ -26,11 +26,11 @@ type databaseFromOlderBackup struct {
 
 // databasesFromOlderBackups returns the database servers whose selected sources c has taken from earlier backups.
 func (p *Planner) databasesFromOlderBackups(c *lineage.Candidate) (list []databaseFromOlderBackup) {
-	for _, d := range p.Selectable(c.Backup).Data {
+	for _, d := range p.WithSelectableSources(c.Backup).Data {
 		if d.Earlier == "" || !p.WantsPart(d.ID()) {
 			continue
 		}
-		if from := p.places.Holder(c, d.Earlier); from.Backup.TakenAt.Before(c.Backup.TakenAt) {
+		if from := p.places.BackupHoldingPart(c, d.Earlier); from.Backup.TakenAt.Before(c.Backup.TakenAt) {
 			list = append(list, lists.Map(d.Servers(), func(db state.Database) databaseFromOlderBackup {
 				return databaseFromOlderBackup{db, d.ID(), from}
 			})...)
@@ -91,8 +91,8 @@ func borrowImage(b, older *state.Backup, d state.BackupData) {
 func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
 	p.databaseSpecBackups = map[string]*lineage.Candidate{}
 	for _, s := range p.databasesFromOlderBackups(r.From) {
-		isWithheld := r.Purpose == data.Recovery || slices.Contains(r.Withheld, s.Name)
-		a := state.FindApplication(r.To.Services, s.Name)
+		isWithheld := r.Purpose == data.Recovery || slices.Contains(r.ServicesKeptStopped, s.Name)
+		a := state.FindApplication(r.Target.Services, s.Name)
 		if a == nil || !isWithheld || p.specBackupOf(*r, *a) != r.From {
 			continue
 		}
@@ -115,16 +115,16 @@ func (p *Planner) addOlderDatabaseSpecSteps(r *data.Restore) {
 		if !b.anyUpdateChangesField(func(path string) bool { return path != "replicas" }) {
 			continue
 		}
-		b.through = r.Through
+		b.through = r.Manager
 		if r.Objects == nil {
 			r.Objects = &data.Objects{}
 		}
-		b.updateTargetServices(r.To, nil)
+		b.updateTargetServices(r.Target, nil)
 		b.addSpecStepsBeforeData(r, "the spec that it had when its files were backed up")
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code: diag.ServiceAdapted,
 			Text: fmt.Sprintf("Service %s gets its definition and its image (%s) from backup %s, like its files.",
-				s.Name, state.FindApplication(r.To.Services, s.Name).Image, id),
+				s.Name, state.FindApplication(r.Target.Services, s.Name).Image, id),
 			Remedy: "The next deployment brings back the newer definition and image. " +
 				"Make sure that they work with the restored files.",
 		})

@@ -63,7 +63,7 @@ func (p *Planner) faultsForDataInOtherBackups(r data.Restore) (faults []state.Fa
 			text := fmt.Sprintf("%s is not restored: backup %s does not include it%s. "+
 				"Backup %s of block %q (%s old) has it: requeen apply -restore=%[4]s -only=%[7]s",
 				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.In.Now.Sub(b.TakenAt)), words.Argument(held.ID()))
-			faults = append(faults, state.NotRestored(text, held.ID()))
+			faults = append(faults, state.NewNotRestoredFault(text, held.ID()))
 		}
 	}
 }
@@ -71,7 +71,7 @@ func (p *Planner) faultsForDataInOtherBackups(r data.Restore) (faults []state.Fa
 // recoveredServicesAndContainers returns the services and containers that a recovery restores. Each container is
 // represented as a service with one task.
 func (p *Planner) recoveredServicesAndContainers(r data.Restore) []state.Application {
-	users := slices.Clone(r.To.Services)
+	users := slices.Clone(r.Target.Services)
 	for _, c := range r.From.Backup.Containers {
 		if p.WantsPart(c.ID()) {
 			users = append(users, state.Application{
@@ -98,11 +98,11 @@ type sourceInOtherBackup struct {
 func (s sourceInOtherBackup) isWanted() bool {
 	id := s.source.ID()
 	isForgotten := slices.ContainsFunc(s.Cluster.Declared.Backups, func(b schema.Backup) bool {
-		isExcluded := s.source.Found && b.Applications != nil && state.NamedBy(b.Applications.Exclude, id)
-		return b.Name == s.sourceBackup.Backup && (isExcluded || b.Keep != nil && state.NamedBy(b.Keep.Forget, id))
+		isExcluded := s.source.Found && b.Applications != nil && state.AnyPatternMatches(b.Applications.Exclude, id)
+		return b.Name == s.sourceBackup.Backup && (isExcluded || b.Keep != nil && state.AnyPatternMatches(b.Keep.Forget, id))
 	})
-	return s.WantsPart(id) && !isForgotten && !s.places.IsNeedless(s.source) &&
-		!s.places.IsRedundant(s.recoveryBackup, s.source, s.WantsPart)
+	return s.WantsPart(id) && !isForgotten && !s.places.IsEmptyAnonymousVolume(s.source) &&
+		!s.places.IsRedundantSource(s.recoveryBackup, s.source, s.WantsPart)
 }
 
 // restoreLocationOf returns the location to which a backed-up source would be restored. Unlike Locator.PlaceOf, it also
@@ -121,7 +121,7 @@ func (p *common) restoreLocationOf(b *state.Backup, held state.BackupData) *clus
 // isMissingFor reports whether a service uses the source, and would find the source's data neither on its host nor among
 // the restored data.
 func (s sourceInOtherBackup) isMissingFor(a state.Application) bool {
-	if a.Excluded && s.source.Found || state.NamedBy(s.In.Exclude, selection.ApplicationPrefix+cmp.Or(a.Stack, a.Name)) {
+	if a.Excluded && s.source.Found || state.AnyPatternMatches(s.In.Exclude, selection.ApplicationPrefix+cmp.Or(a.Stack, a.Name)) {
 		return false
 	}
 	place := s.restoreLocationOf(s.sourceBackup, s.source)
@@ -141,7 +141,7 @@ func (s sourceInOtherBackup) isMissingFor(a state.Application) bool {
 	case s.source.Dump != nil:
 		return isMissed() && s.Cluster.Locator.DumpedFilesPresence(s.source) != state.Present &&
 			!s.stillExistsOnHost(a, place)
-	case place.Replaces != nil && !a.MountsVolume(place.Volume):
+	case place.ReplacedAnonymousVolume != nil && !a.MountsVolume(place.Volume):
 		return s.mayStillBeAnonymous(&a) && isMissed() && !s.stillExistsOnHost(a, place)
 	}
 	return slices.ContainsFunc(s.expandedMountsOf(a), func(m state.DataMount) bool { return isMissed(m) }) &&
@@ -157,7 +157,7 @@ func (s sourceInOtherBackup) expandedMountsOf(a state.Application) (mounts []sta
 		hostname := lists.Find(s.recoveryBackup.Nodes,
 			func(n state.BackupNode) bool { return n.NodeID == t.NodeID }).Hostname
 		for _, m := range a.Mounts {
-			m.Source = state.FillTask(m.Source, t, hostname)
+			m.Source = state.ExpandTaskTemplate(m.Source, t, hostname)
 			mounts = lists.AppendNew(mounts, m)
 		}
 	}
@@ -179,7 +179,7 @@ func (s sourceInOtherBackup) mayStillBeAnonymous(a *state.Application) bool {
 // user must have at most one mount.
 func (s sourceInOtherBackup) isSubstitutedBy(d state.BackupData, user *state.Application, place *cluster.Source) bool {
 	at, dir := s.restoreLocationOf(s.recoveryBackup, d), place.Path
-	if len(user.Mounts) > 0 && (dir == "" || state.Within(user.Mounts[0].Directory(), dir)) {
+	if len(user.Mounts) > 0 && (dir == "" || state.IsPathWithin(user.Mounts[0].Directory(), dir)) {
 		dir = user.Mounts[0].Directory()
 	}
 	switch {
@@ -194,9 +194,9 @@ func (s sourceInOtherBackup) isSubstitutedBy(d state.BackupData, user *state.App
 		return at.Volume == place.Volume || user.MountsVolume(at.Volume)
 	}
 	isExcluded := slices.ContainsFunc(s.recoveryBackup.Excluded, func(e state.ExcludedPath) bool {
-		return e.Node == d.Node && state.Within(dir, e.Path)
+		return e.Node == d.Node && state.IsPathWithin(dir, e.Path)
 	})
-	return at.Path != "" && dir != "" && state.Within(dir, at.Path) && !isExcluded
+	return at.Path != "" && dir != "" && state.IsPathWithin(dir, at.Path) && !isExcluded
 }
 
 // stillExistsOnHost reports whether the source's data is known to still exist on the node on which service a ran.
@@ -217,7 +217,7 @@ func (s sourceInOtherBackup) stillExistsOnHost(a state.Application, place *clust
 	case n.Host.Looked != state.Present: // A worker remains in a cluster that is forced on a surviving manager.
 		isForced := s.Plan.Recovery != nil && s.Plan.Recovery.Rung == document.RungForce
 		return !n.IsManager() && (isForced || n.Entry != nil && n.Entry.Ready())
-	case s.source.Found && place.Replaces == nil && n.Host.Storage != nil && n.Content(place).IsVacant():
+	case s.source.Found && place.ReplacedAnonymousVolume == nil && n.Host.Storage != nil && n.Content(place).IsMissingOrEmpty():
 		return false
 	}
 	machine := state.MachineMark(n.Host.MachineID)

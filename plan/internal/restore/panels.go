@@ -25,15 +25,15 @@ import (
 func (b objectWriter) recordDataDependencies(r data.Restore, held map[string][]string, restored []string) {
 	var owners []string
 	// A source that only fills an empty location has no state to protect.
-	for _, d := range lists.Filter(r.List, func(d data.Restored) bool { return !d.Fills }) {
-		owners = slices.Concat(owners, d.Place.Applications, []string{d.Held.Application})
+	for _, d := range lists.Filter(r.Sources, func(d data.RestoredSource) bool { return !d.OnlyIfMissing }) {
+		owners = slices.Concat(owners, d.Destination.Applications, []string{d.Source.Application})
 		if d.IsDump() {
-			owners = append(owners, b.Cluster.Workloads.ApplicationOf(d.Place.Dump.Service))
+			owners = append(owners, b.Cluster.Workloads.ApplicationOf(d.Destination.Dump.Service))
 		}
 	}
 	dependencies := map[string][]string{}
 	for _, name := range lists.AppendNew(slices.Clone(restored), owners...) {
-		used := lists.Set(slices.Concat(applications.Required(held, name), applications.Required(b.parts.LiveUses, name)))
+		used := lists.Set(slices.Concat(applications.TransitiveDependencies(held, name), applications.TransitiveDependencies(b.parts.LiveUses, name)))
 		if used = lists.Filter(used, func(other string) bool { return slices.Contains(owners, other) }); len(used) > 0 {
 			dependencies[name] = used
 			b.Plan.Dependencies = dependencies
@@ -54,9 +54,9 @@ func (b objectWriter) warnOfDependencies(r data.Restore) {
 		}
 	}
 	b.recordDataDependencies(r, uses, restored)
-	for _, name := range applications.Required(uses, restored...) {
+	for _, name := range applications.TransitiveDependencies(uses, restored...) {
 		users := lists.Filter(restored, func(user string) bool {
-			return slices.Contains(applications.Required(uses, user), name)
+			return slices.Contains(applications.TransitiveDependencies(uses, user), name)
 		})
 		text := fmt.Sprintf("%s %s %s, ", words.Some(users), words.Plural(len(users), "uses", "use"), name)
 		kept := b.unrestoredDataIDs(r, func(application string) bool { return application == name })
@@ -67,7 +67,7 @@ func (b objectWriter) warnOfDependencies(r data.Restore) {
 			isUsedDirectly := slices.ContainsFunc(users, func(user string) bool {
 				return slices.Contains(uses[user], name)
 			})
-			if isUsedDirectly && !state.NamedBy(b.In.Exclude, selection.ApplicationPrefix+name) {
+			if isUsedDirectly && !state.AnyPatternMatches(b.In.Exclude, selection.ApplicationPrefix+name) {
 				kind = document.TaskMissing
 			}
 		case len(kept) > 0 && slices.ContainsFunc(users, b.WantsApplication) && !b.from.Backup.IsUndo():
@@ -82,7 +82,7 @@ func (b objectWriter) warnOfDependencies(r data.Restore) {
 			text += fmt.Sprintf(" %s also %s %s.", words.Some(others), words.Plural(len(others), "uses", "use"), name)
 		}
 		backup := b.parts.Backup
-		if !state.Includes(b.from.Backup.Only, name) {
+		if !state.IncludesApplication(b.from.Backup.Only, name) {
 			text, backup = text+" This backup does not hold it.", "latest"
 		}
 		hazard := document.Hazard{Code: diag.DependencyStays, Text: text, Remedy: "To restore " + name + " too"}
@@ -124,15 +124,15 @@ func (b objectWriter) restoredWorkloads(r data.Restore) (list []panels.Workload)
 	for _, s := range lists.Filter(b.asked, selection.IsService) {
 		w, o := serviceWorkload(s), lists.Find(changed, func(o objectMade) bool { return o.Part() == s.Part() })
 		for _, f := range o.changes {
-			isOwnMount := f.Path == "mounts" && !slices.Contains(specdiff.Unrestored(s, o.now), f.Path)
+			isOwnMount := f.Path == "mounts" && !slices.Contains(specdiff.DifferencesAfterRestore(s, o.now), f.Path)
 			isLabel := strings.Contains(f.Path, "labels.") // Deployments write labels of their own.
 			if !isOwnMount && !strings.HasSuffix(f.Path, "image") && !isLabel {
-				w.Changes = append(w.Changes, f.Path)
+				w.ChangedSettings = append(w.ChangedSettings, f.Path)
 			}
 		}
 		w.ChangesImage = o.Name != "" && o.now.Fields["image"] != s.Fields["image"] || b.Plan.ImageOf(s.Name).Pin != "" ||
 			slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool {
-				return l.Held.Image.Reference == w.Image && !l.Fills
+				return l.Source.Image.Reference == w.Image && !l.OnlyIfMissing
 			})
 		if o.Name != "" || b.WantsApplication(w.Application) {
 			list = append(list, w)
@@ -140,7 +140,7 @@ func (b objectWriter) restoredWorkloads(r data.Restore) (list []panels.Workload)
 	}
 	for _, c := range b.from.Backup.Containers {
 		if b.WantsApplication(c.Application) ||
-			slices.ContainsFunc(r.Containers, func(o data.Container) bool { return o.Held.ID() == c.ID() }) {
+			slices.ContainsFunc(r.Containers, func(o data.Container) bool { return o.Record.ID() == c.ID() }) {
 			now := lists.Find(live, func(w panels.Workload) bool { return w.Application == c.Application })
 			changes := b.parts.ContainerChanges[c.ID()]
 			list = append(list, panels.Workload{
@@ -149,7 +149,7 @@ func (b objectWriter) restoredWorkloads(r data.Restore) (list []panels.Workload)
 				Image:            c.Image,
 				ProjectDirectory: now.ProjectDirectory,
 				ChangesImage:     slices.Contains(changes, "image"),
-				Changes:          lists.Filter(changes, func(path string) bool { return path != "image" }),
+				ChangedSettings:  lists.Filter(changes, func(path string) bool { return path != "image" }),
 			})
 		}
 	}
@@ -170,12 +170,12 @@ func hasApplication(list []panels.Workload, name string) bool {
 // swarm. A panel keeps its own record of the applications, which may no longer match after the restore.
 func (b objectWriter) addPanelTasks(r data.Restore) {
 	live, restored := b.liveWorkloads(), b.restoredWorkloads(r)
-	for _, panel := range panels.Table {
-		own := lists.Find(live, panel.Is).Application
+	for _, panel := range panels.Known {
+		own := lists.Find(live, panel.IsPanelWorkload).Application
 		recordOwner := cmp.Or(panel.RecordService, own)
-		restoresRecord := slices.ContainsFunc(r.List, func(d data.Restored) bool {
-			return directoryContainsFile(d.Held, panel.RecordFile) ||
-				panel.RecordFile == "" && d.Held.Application == recordOwner
+		restoresRecord := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool {
+			return directoryContainsFile(d.Source, panel.RecordFile) ||
+				panel.RecordFile == "" && d.Source.Application == recordOwner
 		})
 		if own == "" {
 			continue
@@ -200,17 +200,17 @@ func (b objectWriter) addPanelTasks(r data.Restore) {
 				Remedy: "If you changed the record for the rollback, change it back.",
 			}.AsTask(document.TaskOptional))
 		} else if len(kept) > 0 && !restoresRecord {
-			instruction := panel.Revert
-			releases := lists.Map(kept, func(w panels.Workload) string { return panel.Release(w, b.from.Backup.TakenAt) })
+			instruction := panel.RevertInstruction
+			releases := lists.Map(kept, func(w panels.Workload) string { return panel.DescribeRestoredVersion(w, b.from.Backup.TakenAt) })
 			if releases = lists.Filter(releases, func(text string) bool { return text != "" }); len(releases) > 0 {
 				instruction += ": " + strings.Join(releases, "; ")
 			}
-			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, kept)+panel.Redeploy+" undoes the rollback.",
+			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, kept)+panel.RedeployAction+" undoes the rollback.",
 				instruction+".")
 		}
 		if len(deleted) > 0 && !restoresRecord {
 			instruction, commands := b.panelRecordRemedy(panel, recordOwner)
-			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, deleted)+panel.Deleted, instruction, commands...)
+			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, deleted)+panel.DeletedApplicationNote, instruction, commands...)
 		}
 	}
 }
@@ -218,15 +218,15 @@ func (b objectWriter) addPanelTasks(r data.Restore) {
 // warnOfPanelAddress adds a follow-up task for each deployment panel that a recovery moves to another host, if the
 // panel stores its host's address.
 func (p *Planner) warnOfPanelAddress(r data.Restore) {
-	hasMoved := slices.ContainsFunc(r.List, func(d data.Restored) bool {
-		return d.Node == r.Through && d.Held.Machine != state.MachineMark(d.Node.Host.MachineID)
+	hasMoved := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool {
+		return d.Node == r.Manager && d.Source.Machine != state.MachineMark(d.Node.Host.MachineID)
 	})
-	for _, panel := range panels.Table {
-		runs := slices.ContainsFunc(r.To.Services, func(a state.Application) bool {
-			return panel.Is(panels.Workload{Name: a.Name, Image: a.Image})
+	for _, panel := range panels.Known {
+		runs := slices.ContainsFunc(r.Target.Services, func(a state.Application) bool {
+			return panel.IsPanelWorkload(panels.Workload{Name: a.Name, Image: a.Image})
 		})
-		if hasMoved && runs && panel.NewAddress != "" {
-			p.addRequiredPanelTask(panel.Name+" still has the address of its old host.", panel.NewAddress)
+		if hasMoved && runs && panel.NewAddressInstruction != "" {
+			p.addRequiredPanelTask(panel.Name+" still has the address of its old host.", panel.NewAddressInstruction)
 		}
 	}
 }
@@ -241,7 +241,7 @@ func (p *common) addRequiredPanelTask(cause, instruction string, commands ...str
 // workloads is not restored.
 func panelRecordNotRestoredMessage(panel panels.Panel, list []panels.Workload) string {
 	verb := "keeps"
-	if slices.ContainsFunc(list, panels.Workload.IsGrouped) { // A stack does not show who deployed it.
+	if slices.ContainsFunc(list, panels.Workload.IsInStackOrProject) { // A stack does not show who deployed it.
 		verb = "may keep"
 	}
 	return fmt.Sprintf("%s %s its own record of %s, which is not restored. ", panel.Name, verb,
@@ -268,13 +268,13 @@ func (b objectWriter) panelRecordRemedy(panel panels.Panel, owner string) (instr
 	}
 	cost := panelRecordSideEffectsMessage(panel)
 	others := lists.Filter(b.liveWorkloads(), func(w panels.Workload) bool {
-		return w.Application == owner && w.IsGrouped() && !panel.Is(w)
+		return w.Application == owner && w.IsInStackOrProject() && !panel.IsPanelWorkload(w)
 	})
 	if len(others) > 0 && panel.RecordFile == "" {
 		cost += " It also rolls back " +
 			words.Some(lists.Map(others, func(w panels.Workload) string { return w.Name })) + ", data included."
 	}
-	return cost + " If the application was deployed through the panel and is missing from it, run this" + panel.Reload,
+	return cost + " If the application was deployed through the panel and is missing from it, run this" + panel.ReloadInstruction,
 		commands
 }
 
@@ -287,7 +287,7 @@ func directoryContainsFile(d state.BackupData, file string) bool {
 // restoreFileCommands returns the command that restores a single file of a host, or nil if the backup lacks the file's
 // directory.
 func (b objectWriter) restoreFileCommands(file string) []string {
-	d := lists.Pointer(b.from.Backup.Data, func(d *state.BackupData) bool { return directoryContainsFile(*d, file) })
+	d := lists.FindPointer(b.from.Backup.Data, func(d *state.BackupData) bool { return directoryContainsFile(*d, file) })
 	if d == nil {
 		return nil
 	}

@@ -58,7 +58,7 @@ func serversWithAccounts(held *state.BackupData) (names []string) {
 		return []string{held.Dump.Service}
 	}
 	for _, db := range held.Servers() {
-		if !database.Named(db.Kind).IsInMemory() { // An in-memory server reads its password at each start.
+		if !database.KindByName(db.Kind).IsInMemory() { // An in-memory server reads its password at each start.
 			names = append(names, db.Name)
 		}
 	}
@@ -102,7 +102,7 @@ func changedCredentials(parts *state.Parts, service, container string) (names []
 	paths := parts.ContainerChanges[container]
 	was, is := selection.Find(parts.Held, "service."+service), selection.Find(parts.Live, "service."+service)
 	if was != nil && is != nil {
-		paths = specdiff.Paths(*was, *is)
+		paths = specdiff.DifferingPaths(*was, *is)
 		for _, part := range lists.Set(slices.Concat(was.Needs, is.Needs)) {
 			name, isSecret := strings.CutPrefix(part, "secret.")
 			isKept := slices.Contains(was.Needs, part) && slices.Contains(is.Needs, part)

@@ -18,16 +18,16 @@ import (
 
 // goal is that whoever a restore is about has its data.
 func goal(r *cluster.PendingRestore) cluster.Goal {
-	return cluster.Goal{Value: "the data of " + cmp.Or(data.Who(r), cmp.Or(words.List(r.Sources), "the restore "+r.ID)) + " are back"}
+	return cluster.Goal{Value: "the data of " + cmp.Or(data.DescribePendingServices(r), cmp.Or(words.List(r.Sources), "the restore "+r.ID)) + " are back"}
 }
 
 func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
-	who, goal := cmp.Or(data.Who(r), words.List(r.Sources)), goal(r)
-	if p.UpToRun(goal) {
+	who, goal := cmp.Or(data.DescribePendingServices(r), words.List(r.Sources)), goal(r)
+	if p.DeferToActiveRun(goal) {
 		return
 	}
 	stuck := func(code, reason, remedy string) {
-		p.Unmet(cluster.Unmet{Code: code, About: goal, Reason: words.Capital(words.Sentence(reason)), Remedy: remedy})
+		p.AddUnmetGoal(cluster.Unmet{Code: code, About: goal, Reason: words.Capital(words.Sentence(reason)), Remedy: remedy})
 	}
 	through := p.Cluster.Quorum.PreferredManager()
 	switch {
@@ -49,17 +49,17 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	end := func(why string) {
-		p.Data.Step(through, document.Resume, document.Safe, data.ReleaseTimeout, document.DataRestore{ID: r.ID, Backup: r.Backup, Services: r.Waiting}, "Data restore %s was interrupted. %s", r.ID, why)
-		rest := data.Restore{ID: r.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: r.Backup}}, To: &data.Target{}, Through: through, Withheld: r.Waiting}
+		p.Data.AddRestoreStep(through, document.Resume, document.Safe, data.ResumeTimeout, document.DataRestore{ID: r.ID, Backup: r.Backup, Services: r.Waiting}, "Data restore %s was interrupted. %s", r.ID, why)
+		rest := data.Restore{ID: r.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: r.Backup}}, Target: &data.Target{}, Manager: through, ServicesKeptStopped: r.Waiting}
 		if r.Rollback != nil { // its record does not say which containers it has stopped for good
-			rest.Objects = &data.Objects{StayStopped: r.Stopped}
+			rest.Objects = &data.Objects{ContainersLeftStopped: r.Stopped}
 		}
-		p.Data.Await(rest)
+		p.Data.AddWaitStep(rest)
 	}
 	wanted := slices.DeleteFunc(slices.Clone(r.Sources), func(source string) bool { return !p.WantsPart(source) })
 	switch {
 	case r.Rollback != nil && !r.Ending && !r.Declined && len(wanted) > 0:
-		p.Unmet(*data.UnfinishedRollback(goal, r, selection.PartFlags(nil, p.In.Exclude)...))
+		p.AddUnmetGoal(*data.UnfinishedRollbackRefusal(goal, r, selection.PartFlags(nil, p.In.Exclude)...))
 		return
 	case r.Ending || cluster.IsRestoreComplete(p.Cluster.Membership.Nodes, r) && !r.NewerSpecs:
 		end("All its data is in place. Scales the waiting services back up")
@@ -86,22 +86,22 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	c, unfit := p.Inner.withRenamedSources(c, wanted)
-	c, unread := p.Inner.WithInner(c, wanted)
-	choose, possible := p.places.Restorable, p.restorableAlone(c, r, wanted)
+	c, unread := p.Inner.WithNamedSubpaths(c, wanted)
+	choose, possible := p.places.RestorableSources, p.restorableAlone(c, r, wanted)
 	if len(r.Again) == 0 && len(possible) > 0 {
-		choose = p.places.Recoverable
+		choose = p.places.RestorableSourcesIgnoringSpace
 	}
 	list, u := choose(c, func(id string) bool { return slices.Contains(wanted, id) })
 	if u = cmp.Or(unfit, unread, u); u != nil {
 		if len(possible) > 0 && len(r.Newer) == 0 {
-			without = " To restore the other data now: requeen apply -restore=" + r.Backup + selection.Flags("only", possible) + "." + without
+			without = " To restore the other data now: requeen apply -restore=" + r.Backup + selection.FormatListFlag("only", possible) + "." + without
 		}
 		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+u.Reason,
 			"To continue the restore, resolve that problem and plan again."+without)
 		return
 	}
-	next := data.Restore{ID: r.ID, From: c, List: list, Replace: r.Replace, Through: through, Withheld: r.Waiting, Why: "Continues data restore " + r.ID + ", which was interrupted", Purpose: data.Continuation}
-	next.To = p.places.LiveTarget(c.Backup)
+	next := data.Restore{ID: r.ID, From: c, Sources: list, ReplacesExistingData: r.Replace, Manager: through, ServicesKeptStopped: r.Waiting, Reason: "Continues data restore " + r.ID + ", which was interrupted", Purpose: data.Continuation}
+	next.Target = p.places.LiveTarget(c.Backup)
 	if r.NewerSpecs && len(r.Again) == 0 { // else somebody has deployed since
 		if why := p.addNewerSpecSteps(&next); why != "" {
 			stuck(diag.LeftoverStuck, "A recovery was interrupted, and the specs from a newer backup "+
@@ -115,25 +115,25 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	p.recordNewerBackupsUsed(&next)
 	p.Data.DropUnfulfilledConstraints(next)
-	next.Images = p.images.ImageLoads(c.Backup, next.To, func(id string) bool { return slices.Contains(wanted, id) }, false)
-	next.Wait.Faults, u = p.Data.Containers.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
+	next.Images = p.images.ImageLoads(c.Backup, next.Target, func(id string) bool { return slices.Contains(wanted, id) }, false)
+	next.ExtraWait.Faults, u = p.Data.Containers.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Record.ID()) })
 	if u != nil {
 		stuck(diag.LeftoverStuck, "A data restore was interrupted, and can't continue: "+u.Reason,
 			"To continue the restore, resolve that problem and plan again."+without)
 		return
 	}
 	if r.ID == p.Cluster.Observed.Swarm.Epoch {
-		next.Wait.Faults = append(next.Wait.Faults, p.faultsForDataInOtherBackups(next)...)
+		next.ExtraWait.Faults = append(next.ExtraWait.Faults, p.faultsForDataInOtherBackups(next)...)
 	}
-	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.List)+len(next.Containers) == 0
-	if away := p.Data.Containers.AwayNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
+	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.Sources)+len(next.Containers) == 0
+	if away := p.Data.Containers.UnreachableNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
 		stuck(diag.LeftoverStuck, "A restore of containers was interrupted, and can't continue: "+words.List(away)+" can't be reached",
 			"Check that SSH reaches "+words.List(away)+", then plan again. "+
 				"To continue without the containers: "+KeepPlaces(wanted))
 		return
 	}
 	if len(r.Again) == 0 {
-		p.Data.RestoreSteps(next)
+		p.Data.AddRestoreSteps(next)
 		p.comparisons.addContainersToComparison(c, next.Containers...)
 		return
 	}
@@ -143,8 +143,8 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 // restorableAlone returns the sources that a restore still owes, and of which each could be restored on its own.
 func (p *Planner) restorableAlone(c *lineage.Candidate, r *cluster.PendingRestore, wanted []string) []string {
 	return lists.Filter(wanted, func(source string) bool {
-		_, u := p.places.Restorable(c, func(id string) bool { return id == source })
-		return u == nil && c.Backup.Holds(source) && !p.places.IsBack(r.ID, source)
+		_, u := p.places.RestorableSources(c, func(id string) bool { return id == source })
+		return u == nil && c.Backup.Holds(source) && !p.places.IsSourceRestored(r.ID, source)
 	})
 }
 
@@ -159,16 +159,16 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 		"%s data from backup %s was restored", names, its, r.Backup)
 	keep := KeepPlaces(wanted)
 	if !cluster.HasNoEarlierData(p.Cluster.Membership.Nodes, r) {
-		p.Unmet(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.Who(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.DescribePendingServices(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
 			Remedy: fmt.Sprintf("Choose which data to keep. To keep the current data: %[3]s. "+
 				"To go back to the backup and move the current data aside: requeen plan -restore=%[1]s%[2]s",
-				r.Backup, selection.Flags("only", wanted), keep)})
+				r.Backup, selection.FormatListFlag("only", wanted), keep)})
 		return
 	}
-	next.ID, next.Replace, next.InPlaceOf, next.Why = p.Data.NewRestoreID(next.From), true, []string{r.ID}, since
-	next.Withheld = append(next.Withheld, r.Again...)
+	next.ID, next.ReplacesExistingData, next.SupersededRestoreIDs, next.Reason = p.Data.NewRestoreID(next.From), true, []string{r.ID}, since
+	next.ServicesKeptStopped = append(next.ServicesKeptStopped, r.Again...)
 	first := len(p.Plan.Steps) + 1
-	p.Data.RestoreSteps(next)
+	p.Data.AddRestoreSteps(next)
 	p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.WrittenSince, Step: first, Remedy: "Approve this, or keep the current data: " + keep,
 		Text: fmt.Sprintf("%s. There was no data when the restore began (%s). "+
 			"What %s has written to %s since then is moved aside, not deleted.",
@@ -178,5 +178,5 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 // KeepPlaces is what to type so that services run without these data. An apply that is not
 // given that very plan would go on with the restore.
 func KeepPlaces(sources []string) string {
-	return "requeen plan" + selection.Flags("exclude", sources) + " -out now.plan, then requeen apply now.plan"
+	return "requeen plan" + selection.FormatListFlag("exclude", sources) + " -out now.plan, then requeen apply now.plan"
 }

@@ -32,11 +32,11 @@ type (
 // common holds the state and the helpers that all planners in this package share.
 type common struct {
 	*draft.Draft
-	// AllThere is the summary for a restore that needs no steps, because the swarm already has everything that was
+	// NothingToDoSummary is the summary for a restore that needs no steps, because the swarm already has everything that was
 	// requested. It is "" otherwise.
-	AllThere string
-	Data     *data.Planner
-	Inner    *InnerSources
+	NothingToDoSummary string
+	Data               *data.Planner
+	Inner              *InnerSources
 
 	finder       *latest.Finder
 	search       *latest.Search
@@ -92,7 +92,7 @@ func (p *Planner) PlanParts() {
 	for _, service := range slices.Compact(stopped) {
 		if db := p.Cluster.Workloads.DatabaseLostByStop(service); db != nil && !p.restoresAnonymousVolume(db) {
 			p.Plan.Steps, p.Plan.Rollback, p.Plan.Comparisons = p.Plan.Steps[:before], nil, nil
-			p.Unmet(cluster.Unmet{
+			p.AddUnmetGoal(cluster.Unmet{
 				Code:   diag.DataUnfit,
 				About:  cluster.Goal{Value: "restore data of backup " + p.In.Restore},
 				Reason: "The service " + db.Reason() + ".",
@@ -106,29 +106,29 @@ func (p *Planner) PlanParts() {
 // PlanFiles plans the step that restores the single files that -files names.
 func (p *Planner) PlanFiles() {
 	goal := cluster.Goal{Value: "put files back from backup " + p.In.Restore}
-	if p.IsBusy() || p.In.Restore == "latest" && p.finder.RefusesClock(goal) {
+	if p.IsAnotherRunActive() || p.In.Restore == "latest" && p.finder.RefuseIfClockIsBehind(goal) {
 		return
 	}
-	c, why := p.finder.AskedBackup()
+	c, why := p.finder.RequestedBackup()
 	switch {
 	case c == nil:
-		p.Unmet(p.finder.NoBackup(goal, why))
-	case p.finder.Unreadable(c) != "":
-		p.Unmet(cluster.Unmet{
+		p.AddUnmetGoal(p.finder.NoBackupGoal(goal, why))
+	case p.finder.DecryptionProblem(c) != "":
+		p.AddUnmetGoal(cluster.Unmet{
 			Code:   diag.BackupUnfit,
 			About:  goal,
-			Reason: p.finder.Unreadable(c),
+			Reason: p.finder.DecryptionProblem(c),
 			Remedy: diag.Remedy(diag.BackupUnfit),
 		})
 	case !p.Cluster.Quorum.IsSwarmUsable():
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager of the swarm is available.",
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager of the swarm is available.",
 			Remedy: "Recover the swarm first: requeen plan. Or get the files onto this machine: requeen backup files"})
 	default:
-		if u := p.Data.FilesStep(goal, c, p.In.Files); u != nil {
-			p.Unmet(*u)
-		} else if u := p.hosts.HelperLack(goal, p.Cluster.Membership.Node(p.Plan.Steps[len(p.Plan.Steps)-1].Node)); u != nil {
+		if u := p.Data.AddRestoreFilesStep(goal, c, p.In.Files); u != nil {
+			p.AddUnmetGoal(*u)
+		} else if u := p.hosts.CheckHelperAvailable(goal, p.Cluster.Membership.Node(p.Plan.Steps[len(p.Plan.Steps)-1].Node)); u != nil {
 			p.Plan.Steps = p.Plan.Steps[:0]
-			p.Unmet(*u)
+			p.AddUnmetGoal(*u)
 		}
 	}
 }
@@ -136,23 +136,23 @@ func (p *Planner) PlanFiles() {
 // ContinueRestores plans the remaining steps of interrupted data restores. If nodes have to be recovered or refilled
 // first, it records those restores as unmet goals instead.
 func (p *Planner) ContinueRestores() {
-	if !p.Cluster.Quorum.IsSwarmUsable() || p.IsBusy() {
+	if !p.Cluster.Quorum.IsSwarmUsable() || p.IsAnotherRunActive() {
 		return
 	}
 	for _, r := range cluster.PendingRestores(p.Cluster.Observed) {
-		if p.Plan.Recovery == nil && !p.Refill.ComesFirst() {
+		if p.Plan.Recovery == nil && !p.Refill.MustPrecedePendingRestores() {
 			p.goOnRestore(r)
 			continue
 		}
 		remedy := "Run requeen apply to bring the nodes back, then plan again."
 		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.WantsPart(source) }) {
 			remedy = "This plan brings the nodes back first. After that, exclude the data again, " +
-				"or it will be restored: requeen apply" + selection.Flags("exclude", p.In.Exclude)
+				"or it will be restored: requeen apply" + selection.FormatListFlag("exclude", p.In.Exclude)
 		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
 			remedy += " To restore the data now, without waiting for the nodes: requeen plan -restore=" +
-				r.Backup + selection.Flags("only", r.Sources)
+				r.Backup + selection.FormatListFlag("only", r.Sources)
 		}
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
 			Reason: "A data restore was interrupted. It continues once the nodes are back."})
 	}
 	if p.Plan.Recovery == nil && slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData) {
@@ -163,7 +163,7 @@ func (p *Planner) ContinueRestores() {
 // postponeApplicationBackups moves the due backups of applications to after the plan's steps. Before the data is
 // restored, they would not find the data that they should hold.
 func (p *Planner) postponeApplicationBackups() {
-	for _, n := range p.Wanted() {
+	for _, n := range p.TargetedBackupNeeds() {
 		if isOpen := n.Due && !n.Met && !n.Unmet; isOpen && n.Block.Applications != nil {
 			n.Due = false
 			p.Plan.FirstBackups = append(p.Plan.FirstBackups, n.Block.Name)
@@ -174,24 +174,24 @@ func (p *Planner) postponeApplicationBackups() {
 // FinishRecovery plans the last steps of an interrupted recovery whose nodes are back. The steps point the services'
 // constraints to the successors of lost nodes, and wait for the services.
 func (p *Planner) FinishRecovery() {
-	from, through := p.UnfinishedFrom(), p.Cluster.Quorum.PreferredManager()
+	from, through := p.UnfinishedRecoveryBackup(), p.Cluster.Quorum.PreferredManager()
 	if from == nil || through == nil {
 		return
 	}
-	if p.Plan.Recovery != nil || p.IsBusy() {
+	if p.Plan.Recovery != nil || p.IsAnotherRunActive() {
 		return
 	}
-	if p.Refill.Refills() && len(p.hosts.EmptyHosts()) > 0 || p.Refill.ComesFirst() {
+	if p.Refill.RestoresBeforeJoin() && len(p.hosts.EmptyHosts()) > 0 || p.Refill.MustPrecedePendingRestores() {
 		return // The refill waits for the services.
 	}
 	swarm := p.Cluster.Observed.Swarm
-	r := data.Restore{ID: swarm.Epoch, From: from, Through: through, To: p.places.LiveTarget(from.Backup)}
+	r := data.Restore{ID: swarm.Epoch, From: from, Manager: through, Target: p.places.LiveTarget(from.Backup)}
 	continues := slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
 	if !continues && len(cluster.PendingRestores(p.Cluster.Observed)) > 0 {
 		return // An unmet goal explains why the restore can't continue.
 	}
 	if !slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt }) {
-		p.Data.AdaptStep(r, nil)
+		p.Data.AddAdaptServicesStep(r, nil)
 	}
 	delayed := servicesInRestartDelay(swarm)
 	lacksTasks := len(delayed) > 0 || slices.ContainsFunc(swarm.Applications, p.hasNoRunningTask)
@@ -199,11 +199,11 @@ func (p *Planner) FinishRecovery() {
 		return
 	}
 	if last := len(p.Plan.Steps) - 1; continues && p.Plan.Steps[last].Await != nil { // One wait step serves both.
-		r.Wait, p.Plan.Steps = *p.Plan.Steps[last].Await, p.Plan.Steps[:last]
+		r.ExtraWait, p.Plan.Steps = *p.Plan.Steps[last].Await, p.Plan.Steps[:last]
 	}
-	r.Wait.All, r.Wait.Services, r.Wait.Volumes = true, nil, p.volumesUsedByTasks(r)
-	r.Wait.SlowToRestart = delayed
-	p.Data.Await(r)
+	r.ExtraWait.All, r.ExtraWait.Services, r.ExtraWait.Volumes = true, nil, p.volumesUsedByTasks(r)
+	r.ExtraWait.SlowToRestart = delayed
+	p.Data.AddWaitStep(r)
 	s := &p.Plan.Steps[len(p.Plan.Steps)-1]
 	s.Reason = "Recovery " + r.ID + " is not finished, because no backup has been made since. " + s.Reason
 }

@@ -18,22 +18,22 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// AfterRestore adds the steps that follow the restore of a swarm from a backup: they load the images, restore the
+// PlanAfterSwarmRestore adds the steps that follow the restore of a swarm from a backup: they load the images, restore the
 // applications' data, and wait for the services.
-func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *data.Target) {
-	list, _ := p.places.WithSwarm(c) // If this could fail, the plan would already have been refused.
+func (p *Planner) PlanAfterSwarmRestore(c *lineage.Candidate, target *cluster.Node, to *data.Target) {
+	list, _ := p.places.SourcesRestoredWithSwarm(c) // If this could fail, the plan would already have been refused.
 	for i := range list {
 		// The source cluster of a move may need its share again.
-		list[i].Fills = p.Plan.Move != nil && list[i].Held.Shared
+		list[i].OnlyIfMissing = p.Plan.Move != nil && list[i].Source.Shared
 	}
-	p.addApplicationRecoverySteps(data.Restore{From: c, List: list, Replace: p.In.Restore != "",
-		Through: target, To: to}, nil)
+	p.addApplicationRecoverySteps(data.Restore{From: c, Sources: list, ReplacesExistingData: p.In.Restore != "",
+		Manager: target, Target: to}, nil)
 }
 
-// AfterForce adds the steps that recover the backed-up applications after a new cluster has been forced on a surviving
+// PlanAfterForceNewCluster adds the steps that recover the backed-up applications after a new cluster has been forced on a surviving
 // manager. Hosts that are new or were wiped get their data from the newest backup. Data that can't be restored is
 // reported as a fault, and does not block the swarm's recovery.
-func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *data.Target) {
+func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *cluster.Node, to *data.Target) {
 	// The survivor has the current specs.
 	p.chooseNewerPartialBackups(c, to.Services, func(newerPartialBackup) string { return "" })
 	c = p.mergeNewerBackups(c, p.newerBackups, to.Services)
@@ -41,48 +41,48 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 	var lacks []state.Fault
 	for _, held := range c.Backup.Data {
 		d, _ := p.Cluster.Locator.PlaceOf(c.Backup, held)
-		leaveOut := func(text string) { lacks = append(lacks, state.NotRestored(text, held.ID())) }
+		leaveOut := func(text string) { lacks = append(lacks, state.NewNotRestoredFault(text, held.ID())) }
 		switch n := p.Cluster.Membership.Node(d.Node); {
-		case held.Kind == state.DataImage || !p.places.ComesAlong(c)(held.ID()):
+		case held.Kind == state.DataImage || !p.places.RestoredWithSwarmFilter(c)(held.ID()):
 		case held.Dump != nil:
 			lost = append(lost, held.ID())
 		case n != nil && n.Host.Looked == state.Present:
 			// An unmounted share does not block the restore of the other data.
 			isThisSource := func(id string) bool { return id == held.ID() }
-			if u := p.places.UnmountedShares(c.Backup, isThisSource, p.Cluster.Membership.Nodes); u != nil {
+			if u := p.places.RefuseUnmountedShares(c.Backup, isThisSource, p.Cluster.Membership.Nodes); u != nil {
 				leaveOut(fmt.Sprintf("%s Mount the share on that host, then start its services again. "+
 					"If its data is lost, restore it afterwards: requeen plan -restore=%s -only=%s",
 					u.Reason, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
-			} else if text := p.places.EmptiedWords(c.Backup, held, n); text != "" {
+			} else if text := p.places.DescribeLostAnonymousVolume(c.Backup, held, n); text != "" {
 				leaveOut(text)
 			}
 		case p.Cluster.Durability.IsDisposableCopy(held):
-		case !held.Shared && (n == nil || n.IsManager()) && !to.Known: // Otherwise the forecast names its service.
+		case !held.Shared && (n == nil || n.IsManager()) && !to.ServicesKnown: // Otherwise the forecast names its service.
 			leaveOut(fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. "+
 				"To restore it on another node, remove the block of %[2]s, add replaces = [%[2]q] to the other "+
 				"node's block, and plan again. Afterwards run: requeen plan -restore=%s -only=%s", held.ID(), held.Node,
 				cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 		}
 	}
-	for _, u := range p.places.CompareSuccessors(c.Backup, to.Services, p.Cluster.Membership.Nodes) {
-		lacks = append(lacks, state.NotRestored(u.Reason+" "+u.Remedy))
+	for _, u := range p.places.CheckReplacementHosts(c.Backup, to.Services, p.Cluster.Membership.Nodes) {
+		lacks = append(lacks, state.NewNotRestoredFault(u.Reason+" "+u.Remedy))
 	}
-	r := data.Restore{From: c, Through: survivor, To: to}
-	list, u := p.places.Recoverable(c, func(id string) bool { return slices.Contains(lost, id) })
-	if why := p.finder.Unreadable(c); why != "" || u != nil {
-		r.WithoutImages = true
+	r := data.Restore{From: c, Manager: survivor, Target: to}
+	list, u := p.places.RestorableSourcesIgnoringSpace(c, func(id string) bool { return slices.Contains(lost, id) })
+	if why := p.finder.DecryptionProblem(c); why != "" || u != nil {
+		r.ImagesUnreadable = true
 		if u != nil {
 			why = u.Reason
 		}
 		if len(lost) > 0 {
 			text := fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost,
-				8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, selection.Flags("only", lost))
+				8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, selection.FormatListFlag("only", lost))
 			lacks = append(lacks, p.faultsForLostSources(c.Backup, lost, text)...)
 		}
 	} else {
-		r.List = list
+		r.Sources = list
 	}
 	p.addApplicationRecoverySteps(r, lacks)
 }
@@ -92,19 +92,19 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 func (p *Planner) faultsForLostSources(b *state.Backup, lost []string, text string) (faults []state.Fault) {
 	isLost := func(id string) bool { return slices.Contains(lost, id) }
 	for _, held := range b.Data {
-		if isLost(held.ID()) && (held.Dump == nil || !p.places.IsRedundant(b, held, isLost)) {
-			faults = append(faults, state.NotRestored(text, held.ID()))
+		if isLost(held.ID()) && (held.Dump == nil || !p.places.IsRedundantSource(b, held, isLost)) {
+			faults = append(faults, state.NewNotRestoredFault(text, held.ID()))
 		}
 	}
 	return faults
 }
 
-// AwaitUnprotected adds the step that waits for the services of a recovered swarm whose applications are in no backup.
+// AwaitServicesWithoutBackup adds the step that waits for the services of a recovered swarm whose applications are in no backup.
 // Either the configuration has no backup block, as when init declares a broken swarm, or no backup has been made yet.
 // No service is adapted to replacement nodes.
-func (p *Planner) AwaitUnprotected(survivor *cluster.Node, to *data.Target) {
+func (p *Planner) AwaitServicesWithoutBackup(survivor *cluster.Node, to *data.Target) {
 	to.Successions = nil
-	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: survivor, To: to, AwaitsNone: p.backsUpNoApplications()})
+	p.Data.AddWaitStep(data.Restore{Purpose: data.Recovery, Manager: survivor, Target: to, WaitsForNoService: p.backsUpNoApplications()})
 }
 
 // backsUpNoApplications reports whether the configuration has backup blocks, but none of them backs up applications.
@@ -113,14 +113,14 @@ func (p *Planner) backsUpNoApplications() bool {
 	return len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b schema.Backup) bool { return b.Applications != nil })
 }
 
-// AfterStart adds the step that waits for the services after a swarm's managers have been started or unlocked. store is
+// PlanAfterManagersStart adds the step that waits for the services after a swarm's managers have been started or unlocked. store is
 // the content of the Raft log, or nil if no log was read. The tasks in the log are ignored: if a node stopped before
 // the managers, its tasks are pending there or have moved away from their data.
-func (p *Planner) AfterStart(through *cluster.Node, store *state.Store) {
+func (p *Planner) PlanAfterManagersStart(through *cluster.Node, store *state.Store) {
 	if p.backsUpNoApplications() || store != nil && len(store.Applications) == 0 {
 		return
 	}
-	p.Data.Await(data.Restore{Purpose: data.Recovery, Through: through, Wait: document.ServiceWait{All: true}})
+	p.Data.AddWaitStep(data.Restore{Purpose: data.Recovery, Manager: through, ExtraWait: document.ServiceWait{All: true}})
 }
 
 // addApplicationRecoverySteps adds the steps and warnings that recover the applications once the new cluster exists.
@@ -130,34 +130,34 @@ func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fau
 	r.ID, r.Purpose = p.Plan.Recovery.ID, data.Recovery
 	if p.Plan.Recovery.Rung == document.RungRestore {
 		if why := p.addNewerSpecSteps(&r); why != "" { // Each application was only checked on its own.
-			faults = append(faults, state.NotRestored("Not all services get their newer specs. "+why))
+			faults = append(faults, state.NewNotRestoredFault("Not all services get their newer specs. "+why))
 		}
 		p.addOlderDatabaseSpecSteps(&r)
-		ran := lists.Filter(r.To.Services, func(a state.Application) bool { return a.IsToRun() })
+		ran := lists.Filter(r.Target.Services, func(a state.Application) bool { return a.IsToRun() })
 		p.chooseRecoveredImages(r, lists.Map(ran, func(a state.Application) string { return a.Name }))
 	}
 	faults = append(faults, p.faultsForDataInOtherBackups(r)...)
 	p.recordNewerBackupsUsed(&r)
 	p.Data.DropUnfulfilledConstraints(r)
-	if !r.WithoutImages {
-		r.Images = p.images.ImageLoads(b, r.To, p.WantsPart, r.Replace)
+	if !r.ImagesUnreadable {
+		r.Images = p.images.ImageLoads(b, r.Target, p.WantsPart, r.ReplacesExistingData)
 	}
 	lost, _ := p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool {
-		return p.WantsPart(c.Held.ID()) && (r.Replace || c.IsLost())
+		return p.WantsPart(c.Record.ID()) && (r.ReplacesExistingData || c.IsLost())
 	})
-	r.Wait = document.ServiceWait{
-		All:     !r.To.Known,
-		Volumes: append(p.volumesUsedByTasks(r), p.Data.DumpedVolumes(r)...),
-		Faults:  slices.Concat(faults, lost, p.faultsForUnreadSources(r), p.Data.LackingDumps(r)),
+	r.ExtraWait = document.ServiceWait{
+		All:     !r.Target.ServicesKnown,
+		Volumes: append(p.volumesUsedByTasks(r), p.Data.VolumesOfUnloadedDumps(r)...),
+		Faults:  slices.Concat(faults, lost, p.faultsForUnreadSources(r), p.Data.FaultsForUnloadedDumps(r)),
 	}
-	p.Data.RestoreSteps(r)
+	p.Data.AddRestoreSteps(r)
 	p.planComparisonAfterRecovery(r)
 	p.warnOfPanelAddress(r)
-	p.Data.ContainersHazard(r)
+	p.Data.WarnOfContainersNotInBackup(r)
 	p.warnOfStoppedInitContainers(r)
-	p.Data.WarnOfSkipped(r, p.Data.HasLostHost)
-	p.Data.LostDatabasesHazard(b, func(string) bool { return true })
-	for _, text := range state.FaultTexts(r.Wait.Faults) {
+	p.Data.WarnOfSkippedLogsAndCaches(r, p.Data.HasLostHost)
+	p.Data.WarnOfDatabasesNotInBackup(b, func(string) bool { return true })
+	for _, text := range state.FaultTexts(r.ExtraWait.Faults) {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 			Code:   diag.DataNotHeld,
 			Text:   text,
@@ -170,24 +170,24 @@ func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fau
 // that is not in the backup and that a running container needs.
 func (p *Planner) warnOfStoppedInitContainers(r data.Restore) {
 	for _, c := range r.Containers {
-		for _, m := range c.Held.Mounts {
+		for _, m := range c.Record.Mounts {
 			place := &cluster.Source{Kind: state.DataVolume, Volume: m.Source}
 			isHeld := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool {
 				return d.Subject() == m.Source || p.restoreLocationOf(r.From.Backup, d).Volume == m.Source
 			})
 			isWritableVolume := m.Type == state.MountVolume && !m.ReadOnly
-			mayFill := !c.Held.Running && isWritableVolume && !isHeld && c.Node.Content(place) != cluster.ContentData
+			mayFill := !c.Record.Running && isWritableVolume && !isHeld && c.Node.Content(place) != cluster.ContentData
 			user := lists.Find(r.Containers, func(o data.Container) bool {
-				return o.Held.Running && o.Node == c.Node && data.Uses(&state.Application{Mounts: o.Held.Mounts}, place)
+				return o.Record.Running && o.Node == c.Node && data.ServiceMounts(&state.Application{Mounts: o.Record.Mounts}, place)
 			})
 			if mayFill && user.Node != nil {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{
 					Code: diag.LeftAsItIs,
 					Node: c.Node.Declared.Name,
 					Text: fmt.Sprintf("%s starts with an empty volume %s, which the backup excludes. "+
-						"%s also mounts that volume, and stays stopped.", user.Held.Name, m.Source, c.Held.Name),
-					Remedy: fmt.Sprintf("If %s fills the volume, run it on %s", c.Held.Name, c.Node.Declared.Name),
-				}.AsTask(document.TaskOptional, "docker start -a "+c.Held.Name, "docker restart "+user.Held.Name))
+						"%s also mounts that volume, and stays stopped.", user.Record.Name, m.Source, c.Record.Name),
+					Remedy: fmt.Sprintf("If %s fills the volume, run it on %s", c.Record.Name, c.Node.Declared.Name),
+				}.AsTask(document.TaskOptional, "docker start -a "+c.Record.Name, "docker restart "+user.Record.Name))
 			}
 		}
 	}
@@ -204,15 +204,15 @@ func (p *Planner) faultsForUnreadSources(r data.Restore) (faults []state.Fault) 
 		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
 			continue
 		}
-		b := p.places.Holder(r.From, held.Earlier).Backup
+		b := p.places.BackupHoldingPart(r.From, held.Earlier).Backup
 		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
 		sources := []string{held.ID()}
-		if other := p.places.Holding(held.ID(), b, b.Backup); other != nil {
+		if other := p.places.OtherBackupHolding(held.ID(), b, b.Backup); other != nil {
 			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s",
 				other.ID, words.Span(p.In.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
 			sources = lists.AppendNew(sources, other.CopyOf(held).ID())
 		}
-		faults = append(faults, state.NotRestored(text, sources...))
+		faults = append(faults, state.NewNotRestoredFault(text, sources...))
 	}
 	return faults
 }
@@ -230,29 +230,29 @@ func (p *Planner) volumesUsedByTasks(r data.Restore) (list []document.VolumeAt) 
 		if !p.WantsPart(held.ID()) || p.Cluster.Durability.IsDisposableCopy(held) {
 			continue
 		}
-		isRestored := p.Data.Restores(r, held)
-		wasUsed := slices.ContainsFunc(r.To.Services, func(a state.Application) bool {
-			return data.WorkedWith(&a, d, held)
+		isRestored := p.Data.PlanRestoresSource(r, held)
+		wasUsed := slices.ContainsFunc(r.Target.Services, func(a state.Application) bool {
+			return data.UsedCopyAtBackup(&a, d, held)
 		})
-		if wasUsed && (d.Replaces == nil || isRestored) {
-			list = lists.AppendNew(list, p.Data.HomeVolumes(r, held, d)...)
+		if wasUsed && (d.ReplacedAnonymousVolume == nil || isRestored) {
+			list = lists.AppendNew(list, p.Data.VolumesOnHomeNodes(r, held, d)...)
 		}
 	}
 	return list
 }
 
-// UnfinishedFrom returns the backup with the applications of a recovery that is not known to have finished, or nil if
+// UnfinishedRecoveryBackup returns the backup with the applications of a recovery that is not known to have finished, or nil if
 // there is no such recovery. A recovery is finished once its data is restored and the new cluster has its first backup.
-func (p *Planner) UnfinishedFrom() *lineage.Candidate {
+func (p *Planner) UnfinishedRecoveryBackup() *lineage.Candidate {
 	if !p.Cluster.Quorum.IsSwarmUsable() || p.Cluster.Observed.Swarm.Epoch == "" {
 		return nil
 	}
 	if r := p.pendingRecoveryRestore(); r != nil {
-		if c, _ := p.finder.BackupByID(r.Backup); c != nil && p.finder.ProtectsApplications(c.Backup) {
+		if c, _ := p.finder.BackupByID(r.Backup); c != nil && p.finder.IsFullApplicationBackup(c.Backup) {
 			return c
 		}
 	}
-	if c := p.finder.NewestUsable(p.finder.ProtectsApplications); c != nil &&
+	if c := p.finder.NewestUsable(p.finder.IsFullApplicationBackup); c != nil &&
 		c.Backup.Epoch != p.Cluster.Observed.Swarm.Epoch {
 		return c
 	}
@@ -273,7 +273,7 @@ func (p *Planner) pendingRecoveryRestore() *cluster.PendingRestore {
 // servicesInRestartDelay returns the names of the services with a task that has been waiting for a long restart delay
 // since the swarm's recovery.
 func servicesInRestartDelay(swarm *state.Swarm) (names []string) {
-	isDelayed := func(t state.PlannedTask) bool { return t.IsDelayedSince(lineage.BegunAt(swarm.Epoch)) }
+	isDelayed := func(t state.PlannedTask) bool { return t.IsDelayedSince(lineage.EpochStart(swarm.Epoch)) }
 	for _, a := range swarm.Applications {
 		if slices.ContainsFunc(a.Tasks, isDelayed) {
 			names = append(names, a.Name)
@@ -284,6 +284,6 @@ func servicesInRestartDelay(swarm *state.Swarm) (names []string) {
 
 // hasNoRunningTask reports whether a service should have a task, but none is running on a ready node.
 func (p *Planner) hasNoRunningTask(a state.Application) bool {
-	f := health.Service(p.Cluster.Observed, a.Name)
+	f := health.JudgeService(p.Cluster.Observed, a.Name)
 	return f.Wanted > 0 && f.Running == 0
 }

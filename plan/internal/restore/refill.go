@@ -45,15 +45,15 @@ type refillChoice struct {
 func (p *Refill) PlanRefill() {
 	hosts := p.joinableEmptyHosts()
 	mayJoin := p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Quorum.PreferredManager() != nil
-	if !mayJoin || !p.Refills() {
+	if !mayJoin || !p.RestoresBeforeJoin() {
 		return
 	}
-	if len(cluster.PendingRestores(p.Cluster.Observed)) == 0 || p.ComesFirst() {
+	if len(cluster.PendingRestores(p.Cluster.Observed)) == 0 || p.MustPrecedePendingRestores() {
 		heirs, awaited := p.joinedReplacementsLackingData()
 		hosts = append(hosts, heirs...)
 		p.choice.sourcesForJoinedNodes = awaited
 	}
-	f, newest := &p.choice, p.finder.NewestUsable(p.finder.ProtectsApplications)
+	f, newest := &p.choice, p.finder.NewestUsable(p.finder.IsFullApplicationBackup)
 	if newest == nil {
 		f.unmet = p.checkRepositoriesReadable()
 		return
@@ -66,7 +66,7 @@ func (p *Refill) PlanRefill() {
 	if f.unmet != nil {
 		return
 	}
-	if f.beforeJoin.Brings() || f.afterJoin.Brings() {
+	if f.beforeJoin.HasAnythingToRestore() || f.afterJoin.HasAnythingToRestore() {
 		p.planner.postponeApplicationBackups()
 	}
 }
@@ -76,10 +76,10 @@ func (p *Refill) joinableEmptyHosts() []*cluster.Node {
 	return slices.DeleteFunc(p.hosts.EmptyHosts(), func(n *cluster.Node) bool { return !p.hosts.CanJoin(n) })
 }
 
-// Refills reports whether data is restored to empty hosts before they join. It returns false if an interrupted recovery
+// RestoresBeforeJoin reports whether data is restored to empty hosts before they join. It returns false if an interrupted recovery
 // is going to restore all their data anyway.
-func (p *Refill) Refills() bool {
-	return p.isEnabled() && (p.planner.pendingRecoveryRestore() == nil || p.ComesFirst())
+func (p *Refill) RestoresBeforeJoin() bool {
+	return p.isEnabled() && (p.planner.pendingRecoveryRestore() == nil || p.MustPrecedePendingRestores())
 }
 
 // isEnabled reports whether a refill is possible at all: the swarm is usable, and some block backs up applications.
@@ -93,14 +93,14 @@ func (p *Refill) isEnabled() bool {
 // checkRepositoriesReadable returns an unmet goal if a repository with the applications' backups can't be read. It
 // returns nil otherwise, or if -exclude is given.
 func (p *Refill) checkRepositoriesReadable() *cluster.Unmet {
-	at := slices.IndexFunc(p.Needs, func(n *cluster.Need) bool { return n.Block.Applications != nil && n.Repo == nil })
+	at := slices.IndexFunc(p.BackupNeeds, func(n *cluster.Need) bool { return n.Block.Applications != nil && n.Repo == nil })
 	if at < 0 || len(p.In.Exclude) > 0 {
 		return nil
 	}
 	return &cluster.Unmet{
 		Code: diag.BackupUnfit,
 		Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for this node.",
-			p.Needs[at].Block.Repository),
+			p.BackupNeeds[at].Block.Repository),
 		Remedy: "Make the repository reachable, then plan again. " + joinWithoutDataRemedy,
 	}
 }
@@ -112,21 +112,21 @@ const joinWithoutDataRemedy = "To join without the data: -exclude='volume.*,dire
 // been replaced, and no step adapts that constraint yet. This can happen after an interrupted refill.
 func (p *Refill) hasServiceConstrainedToLostNode(to *data.Target) bool {
 	isAdapted := slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt })
-	return !isAdapted && !p.Partial() && slices.ContainsFunc(to.Services, func(a state.Application) bool {
-		return p.planner.hasNoRunningTask(a) && data.Adaptation(&a, to, nil) != ""
+	return !isAdapted && !p.HasTargets() && slices.ContainsFunc(to.Services, func(a state.Application) bool {
+		return p.planner.hasNoRunningTask(a) && data.DescribeAdaptation(&a, to, nil) != ""
 	})
 }
 
 // wasRestored reports whether the destination host has a record of a finished restore of the source.
-func wasRestored(d data.Restored) bool {
-	return slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool {
+func wasRestored(d data.RestoredSource) bool {
+	return slices.ContainsFunc(d.Node.RestoresOf(d.Source.ID()), func(r state.HostRestore) bool {
 		return r.Phase == state.RestoreDone
 	})
 }
 
-// RefillRefusal returns the unmet goal for a host that must not join because its data can't be restored, or nil if the
+// JoinRefusal returns the unmet goal for a host that must not join because its data can't be restored, or nil if the
 // host may join.
-func (p *Refill) RefillRefusal(n *cluster.Node) *cluster.Unmet {
+func (p *Refill) JoinRefusal(n *cluster.Node) *cluster.Unmet {
 	if p.choice.unmet == nil {
 		return nil
 	}
@@ -157,10 +157,10 @@ func (p *Refill) backupWithBestCopy(listed state.BackupData) *lineage.Candidate 
 // targetAfterJoin returns the running swarm as a restore target, as it will be after the hosts have joined.
 func (p *Refill) targetAfterJoin(b *state.Backup, hosts []*cluster.Node) *data.Target {
 	d := p.places.LiveTarget(b)
-	d.Arriving = hosts
+	d.JoiningNodes = hosts
 	for _, n := range lists.Filter(hosts, (*cluster.Node).Fresh) {
 		entry := state.SwarmNode{
-			ID:       data.NewID(n),
+			ID:       data.PlaceholderNodeID(n),
 			Hostname: n.Host.Hostname,
 			Role:     n.Declared.Role,
 			Labels:   p.Cluster.Drift.WantedLabels(n),
@@ -171,7 +171,7 @@ func (p *Refill) targetAfterJoin(b *state.Backup, hosts []*cluster.Node) *data.T
 		old := p.Cluster.Membership.EntryByID(f.NodeID)
 		isEmptyHost := slices.Contains(hosts, f.Successor) && f.Successor.Fresh()
 		if isEmptyHost && (old == nil || old.Lost()) {
-			d.AddSuccessor(p.Cluster.Observed, f, data.NewID(f.Successor), f.Successor.Host.Hostname)
+			d.AddSuccessor(p.Cluster.Observed, f, data.PlaceholderNodeID(f.Successor), f.Successor.Host.Hostname)
 		}
 	}
 	return d
@@ -193,7 +193,7 @@ func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
 	for _, listed := range p.finder.WithNewerSources(newest.Backup).Data {
 		c := p.backupWithBestCopy(listed)
 		if isSuperseded(c) && recovered.Backup.CopyOf(listed) != nil {
-			c = p.places.Holder(recovered, recovered.Backup.CopyOf(listed).Earlier)
+			c = p.places.BackupHoldingPart(recovered, recovered.Backup.CopyOf(listed).Earlier)
 		}
 		if c != nil && c.Backup.CopyOf(listed) != nil && b.Source(c.Backup.CopyOf(listed).ID()) == nil {
 			holder, held := p.lastKnownCopy(c.Backup, *c.Backup.CopyOf(listed))
@@ -207,22 +207,24 @@ func (p *Refill) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
 // unmet goal if they can't be restored.
 func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Unmet {
 	b, f := c.Backup, &p.choice
-	list, u := p.places.Restorable(c, func(id string) bool {
-		return p.WantsPart(id) && p.belongsOnReplacementHosts(to.Arriving, b, *b.Source(id))
+	list, u := p.places.RestorableSources(c, func(id string) bool {
+		return p.WantsPart(id) && p.belongsOnReplacementHosts(to.JoiningNodes, b, *b.Source(id))
 	})
-	if u = cmp.Or(p.places.UnmountedShares(b, p.WantsPart, to.Arriving), u); u != nil {
+	if u = cmp.Or(p.places.RefuseUnmountedShares(b, p.WantsPart, to.JoiningNodes), u); u != nil {
 		return u
 	}
-	if unfit := p.places.CompareSuccessors(b, to.Services, to.Arriving); len(unfit) > 0 {
+	if unfit := p.places.CheckReplacementHosts(b, to.Services, to.JoiningNodes); len(unfit) > 0 {
 		return &unfit[0]
 	}
-	unreadable := func(held state.BackupData) string { return p.finder.Unreadable(p.places.Holder(c, held.Earlier)) }
+	unreadable := func(held state.BackupData) string {
+		return p.finder.DecryptionProblem(p.places.BackupHoldingPart(c, held.Earlier))
+	}
 	before := data.Restore{
-		ID:            p.Data.NewRestoreID(c),
-		From:          c,
-		To:            to,
-		Through:       p.Cluster.Quorum.PreferredManager(),
-		WithoutImages: p.finder.Unreadable(c) != "",
+		ID:               p.Data.NewRestoreID(c),
+		From:             c,
+		Target:           to,
+		Manager:          p.Cluster.Quorum.PreferredManager(),
+		ImagesUnreadable: p.finder.DecryptionProblem(c) != "",
 	}
 	// No step of the recovery's restore may run while one of its services is scaled up again, so its ID is reused only
 	// if none is.
@@ -230,46 +232,46 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		before.ID = r.ID // The recovery's continuation then finds these files already restored.
 	}
 	after := before
-	after.ID, after.Why = p.Data.ContainersRestoreID(c), "The remaining data is restored after the join"
+	after.ID, after.Reason = p.Data.ContainersRestoreID(c), "The remaining data is restored after the join"
 	for _, d := range list {
-		switch isItsOwn := d.Held.Machine == state.MachineMark(d.Node.Host.MachineID) || wasRestored(d); {
-		case isItsOwn && !d.IsGone(), p.isRestoredByContinuation(d):
-		case unreadable(d.Held) != "":
+		switch isItsOwn := d.Source.Machine == state.MachineMark(d.Node.Host.MachineID) || wasRestored(d); {
+		case isItsOwn && !d.IsDestinationEmpty(), p.isRestoredByContinuation(d):
+		case unreadable(d.Source) != "":
 			return &cluster.Unmet{
 				Code:   diag.BackupUnfit,
-				Reason: unreadable(d.Held),
+				Reason: unreadable(d.Source),
 				Remedy: "Run the plan on a machine that has the repository's identity file. " + joinWithoutDataRemedy,
 			}
 		default:
-			before.List = append(before.List, d)
+			before.Sources = append(before.Sources, d)
 		}
 	}
 	for _, load := range p.images.ImageLoads(b, to, p.WantsPart, false) {
-		onHosts := lists.Filter(load.Nodes, func(n *cluster.Node) bool { return p.needsImage(to, n, b, load.Held) })
-		if !state.IsPinned(load.Held.Image.Reference) {
+		onHosts := lists.Filter(load.Nodes, func(n *cluster.Node) bool { return p.needsImage(to, n, b, load.Source) })
+		if !state.IsPinnedImage(load.Source.Image.Reference) {
 			load.Nodes = onHosts
 		}
-		if len(onHosts) > 0 && unreadable(load.Held) == "" {
+		if len(onHosts) > 0 && unreadable(load.Source) == "" {
 			before.Images = append(before.Images, load)
 		}
 	}
 	for _, r := range lists.Filter(cluster.PendingRestores(p.Cluster.Observed), p.supersedesPendingRestore) {
-		after.InPlaceOf, after.Withheld = append(after.InPlaceOf, r.ID), append(after.Withheld, r.Waiting...)
+		after.SupersededRestoreIDs, after.ServicesKeptStopped = append(after.SupersededRestoreIDs, r.ID), append(after.ServicesKeptStopped, r.Waiting...)
 	}
 	lost, _ := p.Data.Containers.ChooseContainers(&after, func(c data.Container) bool {
-		return slices.Contains(to.Arriving, c.Node) && p.isNodeLost(c.Held.NodeID) &&
-			c.IsLost() && p.mayRestoreAfterJoin(c.Held.ID())
+		return slices.Contains(to.JoiningNodes, c.Node) && p.isNodeLost(c.Record.NodeID) &&
+			c.IsLost() && p.mayRestoreAfterJoin(c.Record.ID())
 	})
-	after.List = p.chooseDumpsToLoad(to.Arriving, c, before.List) // The containers' files are restored before the join.
-	after.Wait.Faults = append(f.afterJoin.Wait.Faults, lost...)
-	for _, d := range after.List { // A continuation needs this record to find the dump.
-		if d.Held.Earlier != "" {
-			after.NoteNewer(p.Cluster.Workloads.ApplicationOf(d.Held.Dump.Service), d.Held.Earlier)
+	after.Sources = p.chooseDumpsToLoad(to.JoiningNodes, c, before.Sources) // The containers' files are restored before the join.
+	after.ExtraWait.Faults = append(f.afterJoin.ExtraWait.Faults, lost...)
+	for _, d := range after.Sources { // A continuation needs this record to find the dump.
+		if d.Source.Earlier != "" {
+			after.UseNewerBackupFor(p.Cluster.Workloads.ApplicationOf(d.Source.Dump.Service), d.Source.Earlier)
 		}
 	}
-	p.Data.WarnOfSkipped(before, func(held state.BackupData) bool {
+	p.Data.WarnOfSkippedLogsAndCaches(before, func(held state.BackupData) bool {
 		return p.Data.HasLostHost(held) &&
-			slices.Contains(to.Arriving, p.Cluster.Membership.Successor(held.Node, held.NodeID))
+			slices.Contains(to.JoiningNodes, p.Cluster.Membership.Successor(held.Node, held.NodeID))
 	})
 	f.beforeJoin, f.afterJoin = before, after
 	return nil
@@ -284,9 +286,9 @@ func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, h
 		return t.IsBetweenRuns && p.Cluster.Membership.Successor(former.Name, t.NodeID) == n
 	}
 	isBound := func(a *state.Application) bool {
-		takers := to.Takers(a)
+		takers := to.EligibleNodes(a)
 		hasOther := slices.ContainsFunc(takers, func(o data.TargetNode) bool {
-			return !slices.Contains(to.Arriving, o.Declared)
+			return !slices.Contains(to.JoiningNodes, o.Declared)
 		})
 		return a.Mode == state.ModeGlobal || !hasOther || slices.ContainsFunc(a.Tasks, waitsThere)
 	}
@@ -294,7 +296,7 @@ func (p *Refill) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, h
 		slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
 			return c.Image == held.Image.Reference && p.Cluster.Membership.Successor(c.Node, c.NodeID) == n
 		})
-	return slices.Contains(to.Arriving, n) &&
+	return slices.Contains(to.JoiningNodes, n) &&
 		(hadIt || slices.ContainsFunc(data.UsersOfImage(to, held.Image.Reference), isBound))
 }
 
@@ -312,7 +314,7 @@ func (p *Refill) belongsOnReplacementHosts(hosts []*cluster.Node, b *state.Backu
 	n := p.Cluster.Membership.Node(d.Node)
 	belongs := slices.Contains(hosts, n)
 	if isHeir := belongs && !n.Fresh(); isHeir { // The node has its own data, and services that may use that location.
-		return slices.Contains(p.choice.sourcesForJoinedNodes, held.ID()) && n.Content(d).IsVacant()
+		return slices.Contains(p.choice.sourcesForJoinedNodes, held.ID()) && n.Content(d).IsMissingOrEmpty()
 	}
 	if !belongs && !p.Cluster.Durability.IsDisposableCopy(held) &&
 		slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID)) {
@@ -325,8 +327,8 @@ func (p *Refill) belongsOnReplacementHosts(hosts []*cluster.Node, b *state.Backu
 				cmp.Or(held.Earlier, b.ID), words.Argument(held.ID())),
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
-		p.choice.afterJoin.Wait.Faults = append(p.choice.afterJoin.Wait.Faults,
-			state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
+		p.choice.afterJoin.ExtraWait.Faults = append(p.choice.afterJoin.ExtraWait.Faults,
+			state.NewNotRestoredFault(h.Text+" "+h.Remedy, held.ID()))
 	}
 	return belongs
 }
@@ -340,68 +342,68 @@ func (p *Refill) isNodeLost(nodeID string) bool {
 // joinedReplacementsLackingData returns the swarm members that replace lost nodes and lack the data of a service that
 // is down. awaited lists the IDs of the missing sources.
 func (p *Refill) joinedReplacementsLackingData() (nodes []*cluster.Node, awaited []string) {
-	if p.Partial() || !slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, p.planner.hasNoRunningTask) {
+	if p.HasTargets() || !slices.ContainsFunc(p.Cluster.Observed.Swarm.Applications, p.planner.hasNoRunningTask) {
 		return nil, nil
 	}
-	world := forecast.Observed(p.Cluster)
+	world := forecast.NewObservedWorld(p.Cluster)
 	for _, r := range world.Results() {
 		if len(r.After) > 0 || r.Backup == "" {
 			continue
 		}
-		if r.Keeper != nil && !r.Keeper.Down() {
+		if r.NodeWithAllData != nil && !r.NodeWithAllData.Down() {
 			continue
 		}
-		n := world.Successor(r.Homes[0])
-		if !r.Homes[0].IsLost() || !isSwarmMember(n) {
+		n := world.Successor(r.HomeNodes[0])
+		if !r.HomeNodes[0].IsLost() || !isSwarmMember(n) {
 			continue
 		}
 		if n.Entry.Ready() && n.Doubt == nil {
 			nodes = lists.AppendNew(nodes, n)
-			awaited = append(awaited, r.Copies...)
+			awaited = append(awaited, r.SourceIDsInBackup...)
 		}
 	}
 	return nodes, awaited
 }
 
-// FillSteps adds the steps that restore files and images to the replacement hosts before those hosts join.
-func (p *Refill) FillSteps() {
-	if f := p.choice; f.beforeJoin.From != nil && len(f.beforeJoin.To.Arriving) > 0 {
-		p.Data.Swap(f.beforeJoin)
-		p.Data.ContainersHazard(f.beforeJoin)
+// AddStepsBeforeJoin adds the steps that restore files and images to the replacement hosts before those hosts join.
+func (p *Refill) AddStepsBeforeJoin() {
+	if f := p.choice; f.beforeJoin.From != nil && len(f.beforeJoin.Target.JoiningNodes) > 0 {
+		p.Data.AddImageAndFileSteps(f.beforeJoin)
+		p.Data.WarnOfContainersNotInBackup(f.beforeJoin)
 		p.warnOfRepeatedOrUndoneRestores()
-		p.Data.Stop(f.afterJoin)
+		p.Data.AddStopSteps(f.afterJoin)
 	}
 }
 
-// StartSteps adds the steps that follow the joins: they adapt the services to the new nodes, restore dumps and
+// AddStepsAfterJoin adds the steps that follow the joins: they adapt the services to the new nodes, restore dumps and
 // containers, and wait for the services that were down.
-func (p *Refill) StartSteps() {
-	before, after, to := p.choice.beforeJoin, p.choice.afterJoin, p.choice.beforeJoin.To
+func (p *Refill) AddStepsAfterJoin() {
+	before, after, to := p.choice.beforeJoin, p.choice.afterJoin, p.choice.beforeJoin.Target
 	if before.From == nil {
 		return
 	}
 	for i := range to.Services {
 		a := &to.Services[i]
-		isDown := a.Replicas > 0 && !a.HasEnded() && p.places.IsAdrift(a) && !p.crashesOnWorkingNode(a)
-		isTaken := isDown && slices.ContainsFunc(to.Takers(a), func(n data.TargetNode) bool {
-			return slices.Contains(to.Arriving, n.Declared)
+		isDown := a.Replicas > 0 && !a.HasEnded() && p.places.HasNoRunningTask(a) && !p.crashesOnWorkingNode(a)
+		isTaken := isDown && slices.ContainsFunc(to.EligibleNodes(a), func(n data.TargetNode) bool {
+			return slices.Contains(to.JoiningNodes, n.Declared)
 		})
-		getsNode := isTaken || len(to.Arriving) == 0 || data.Adaptation(a, to, nil) != ""
+		getsNode := isTaken || len(to.JoiningNodes) == 0 || data.DescribeAdaptation(a, to, nil) != ""
 		if !getsNode || !isDown || !restoreProvidesForService(before, a) {
 			continue
 		}
-		after.Wait.Services = append(after.Wait.Services, a.Name)
-		for _, d := range before.List {
-			if d.Place.Volume != "" && data.Uses(a, &d.Place) {
-				after.Wait.Volumes = append(after.Wait.Volumes,
-					document.VolumeAt{Volume: d.Place.Volume, Node: d.Place.Node})
+		after.ExtraWait.Services = append(after.ExtraWait.Services, a.Name)
+		for _, d := range before.Sources {
+			if d.Destination.Volume != "" && data.ServiceMounts(a, &d.Destination) {
+				after.ExtraWait.Volumes = append(after.ExtraWait.Volumes,
+					document.VolumeAt{Volume: d.Destination.Volume, Node: d.Destination.Node})
 			}
 		}
 	}
-	p.Data.AdaptOnly(before, p.mayUpdateService)
-	p.Data.Define(after)
-	p.Data.Start(after)
-	p.Data.Await(after)
+	p.Data.AddAdaptStepForSome(before, p.mayUpdateService)
+	p.Data.AddDumpAndDefinitionSteps(after)
+	p.Data.AddStartSteps(after)
+	p.Data.AddWaitStep(after)
 }
 
 // mayUpdateService reports whether the refill may update a service. A service whose tasks all have nodes is left alone
@@ -411,7 +413,7 @@ func (p *Refill) mayUpdateService(a state.Application) bool {
 		return !t.Running && !t.IsBetweenRuns || p.isNodeLost(t.NodeID)
 	})
 	hasAllTasks := a.Mode == state.ModeReplicated && a.Replicas > 0 && uint64(len(a.Tasks)) >= a.Replicas && !hasLostTask
-	namesLostNode := data.Adaptation(&a, p.choice.beforeJoin.To, nil) != ""
+	namesLostNode := data.DescribeAdaptation(&a, p.choice.beforeJoin.Target, nil) != ""
 	return namesLostNode || !hasAllTasks && !p.crashesOnWorkingNode(&a)
 }
 
@@ -419,8 +421,8 @@ func (p *Refill) mayUpdateService(a state.Application) bool {
 // additional host can't fix.
 func (p *Refill) crashesOnWorkingNode(a *state.Application) bool {
 	hasNode := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return !p.isNodeLost(t.NodeID) })
-	getsData := slices.ContainsFunc(p.choice.beforeJoin.List, func(d data.Restored) bool {
-		return data.Uses(a, &d.Place)
+	getsData := slices.ContainsFunc(p.choice.beforeJoin.Sources, func(d data.RestoredSource) bool {
+		return data.ServiceMounts(a, &d.Destination)
 	})
 	return hasNode && !getsData && !a.CrashedAt.IsZero() && !a.IsRefused()
 }
@@ -428,27 +430,27 @@ func (p *Refill) crashesOnWorkingNode(a *state.Application) bool {
 // restoreProvidesForService reports whether a restore provides something that a service needs: data, an image or an
 // adapted constraint.
 func restoreProvidesForService(r data.Restore, a *state.Application) bool {
-	return slices.ContainsFunc(r.List, func(d data.Restored) bool { return data.Uses(a, &d.Place) }) ||
-		slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return slices.Contains(l.Waiting, a.Name) }) ||
-		data.Adaptation(a, r.To, nil) != ""
+	return slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return data.ServiceMounts(a, &d.Destination) }) ||
+		slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return slices.Contains(l.WaitingServices, a.Name) }) ||
+		data.DescribeAdaptation(a, r.Target, nil) != ""
 }
 
 // chooseDumpsToLoad returns the dumps to load for the databases whose only files were on the nodes that the hosts
 // replace. It adds a warning and a fault for each dump that is not loaded, because its server may have other data by
 // now or gets newer files.
 func (p *Refill) chooseDumpsToLoad(
-	hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored,
-) (list []data.Restored) {
+	hosts []*cluster.Node, c *lineage.Candidate, files []data.RestoredSource,
+) (list []data.RestoredSource) {
 	for _, held := range c.Backup.Data {
 		wasThere := held.Dump != nil && p.isNodeLost(held.NodeID) &&
 			slices.Contains(hosts, p.Cluster.Membership.Successor(held.Node, held.NodeID))
-		if !wasThere || !p.mayRestoreAfterJoin(held.ID()) || p.places.IsRedundant(c.Backup, held, p.WantsPart) {
+		if !wasThere || !p.mayRestoreAfterJoin(held.ID()) || p.places.IsRedundantSource(c.Backup, held, p.WantsPart) {
 			continue
 		}
-		from, server := p.places.Holder(c, held.Earlier), p.Cluster.Workloads.Application(held.Dump.Service)
+		from, server := p.places.BackupHoldingPart(c, held.Earlier), p.Cluster.Workloads.Application(held.Dump.Service)
 		isEmpty := server != nil && p.wouldStartWithoutData(server, c.Backup, held, files)
-		own, u := p.places.Restorable(c, func(id string) bool { return id == held.ID() })
-		if isEmpty && u == nil && p.finder.Unreadable(from) == "" {
+		own, u := p.places.RestorableSources(c, func(id string) bool { return id == held.ID() })
+		if isEmpty && u == nil && p.finder.DecryptionProblem(from) == "" {
 			list = append(list, own...)
 			continue
 		}
@@ -459,8 +461,8 @@ func (p *Refill) chooseDumpsToLoad(
 			Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", from.Backup.ID, held.ID()),
 		}
 		p.Plan.Hazards = append(p.Plan.Hazards, h)
-		p.choice.afterJoin.Wait.Faults = append(p.choice.afterJoin.Wait.Faults,
-			state.NotRestored(h.Text+" "+h.Remedy, held.ID()))
+		p.choice.afterJoin.ExtraWait.Faults = append(p.choice.afterJoin.ExtraWait.Faults,
+			state.NewNotRestoredFault(h.Text+" "+h.Remedy, held.ID()))
 	}
 	return list
 }
@@ -469,7 +471,7 @@ func (p *Refill) chooseDumpsToLoad(
 // loaded: its files are missing or the dump's restore is pending, and files contains no newer copy of the server's
 // data.
 func (p *Refill) wouldStartWithoutData(
-	server *state.Application, b *state.Backup, dump state.BackupData, files []data.Restored,
+	server *state.Application, b *state.Backup, dump state.BackupData, files []data.RestoredSource,
 ) bool {
 	if !p.planner.hasNoRunningTask(*server) {
 		return false
@@ -478,8 +480,8 @@ func (p *Refill) wouldStartWithoutData(
 	if !areFilesMissing && !cluster.IsRestorePending(p.Cluster.Observed, dump.ID()) {
 		return false
 	}
-	return !slices.ContainsFunc(files, func(d data.Restored) bool {
-		return data.Uses(server, &d.Place) && data.IsNewer(b, d.Held, dump)
+	return !slices.ContainsFunc(files, func(d data.RestoredSource) bool {
+		return data.ServiceMounts(server, &d.Destination) && data.IsFromNewerBackup(b, d.Source, dump)
 	})
 }
 

@@ -10,10 +10,10 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// ComesFirst reports whether the refill of a replacement host has to precede the continuation of interrupted restores
+// MustPrecedePendingRestores reports whether the refill of a replacement host has to precede the continuation of interrupted restores
 // and recoveries. Those would join the host, or point constraints to it, while it lacks data that they do not restore.
 // This happens if a node was lost after its data had been restored.
-func (p *Refill) ComesFirst() bool {
+func (p *Refill) MustPrecedePendingRestores() bool {
 	if !p.isEnabled() {
 		return false
 	}
@@ -24,7 +24,7 @@ func (p *Refill) ComesFirst() bool {
 	if len(hosts) == 0 {
 		return false
 	}
-	newest := p.finder.NewestUsable(p.finder.ProtectsApplications)
+	newest := p.finder.NewestUsable(p.finder.IsFullApplicationBackup)
 	if newest == nil {
 		return false
 	}
@@ -39,18 +39,18 @@ func (p *Refill) ComesFirst() bool {
 			return false
 		}
 		isLacking := n.Fresh() ||
-			slices.Contains(awaited, held.ID()) && n.Content(p.restoreLocationOf(b, held)).IsVacant()
-		isNeeded := !p.places.IsNeedless(held) && !p.places.IsRedundant(b, held, p.WantsPart)
+			slices.Contains(awaited, held.ID()) && n.Content(p.restoreLocationOf(b, held)).IsMissingOrEmpty()
+		isNeeded := !p.places.IsEmptyAnonymousVolume(held) && !p.places.IsRedundantSource(b, held, p.WantsPart)
 		return isLacking && isNeeded && p.WantsPart(held.ID())
 	})
 }
 
 // isRestoredByContinuation reports whether the plan already restores a source to its host, as the continuation of an
 // interrupted restore.
-func (p *Refill) isRestoredByContinuation(d data.Restored) bool {
+func (p *Refill) isRestoredByContinuation(d data.RestoredSource) bool {
 	return slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
-		isOfSource := s.Kind == document.RestoreVolume && s.DataRestore.Kind == d.Held.Kind &&
-			s.DataRestore.Name == d.Held.Name
+		isOfSource := s.Kind == document.RestoreVolume && s.DataRestore.Kind == d.Source.Kind &&
+			s.DataRestore.Name == d.Source.Name
 		return isOfSource && s.Node == d.Node.Declared.Name
 	})
 }

@@ -19,7 +19,7 @@ func (p *Refill) restoreSinceBackup(b *state.Backup, id string) *state.RevertedP
 	if p.planner.pendingRecoveryRestore() != nil { // An unfinished recovery is later than any recorded restore.
 		return nil
 	}
-	return lists.Pointer(state.PendingIn(p.Cluster.Observed.Swarm).Reverted,
+	return lists.FindPointer(state.PendingIn(p.Cluster.Observed.Swarm).Reverted,
 		func(part *state.RevertedPart) bool {
 			return part.ID == id && !b.TakenAt.After(part.OutdatedAt)
 		})
@@ -33,7 +33,7 @@ func (p *Refill) lastKnownCopy(holder *state.Backup, newest state.BackupData) (*
 	if part == nil || !part.IsComplete {
 		return holder, newest
 	}
-	c, _ := p.finder.BackupNamed(part.From)
+	c, _ := p.finder.BackupByFullID(part.From)
 	if c == nil || !c.Backup.Holds(part.ID) || c.Backup.IsDamaged(part.ID) {
 		return holder, newest
 	}
@@ -47,9 +47,9 @@ func (p *Refill) lastKnownCopy(holder *state.Backup, newest state.BackupData) (*
 // those that it undoes.
 func (p *Refill) warnOfRepeatedOrUndoneRestores() {
 	from := p.choice.beforeJoin.From.Backup
-	for _, d := range slices.Concat(p.choice.beforeJoin.List, p.choice.afterJoin.List) {
-		holder := p.places.Holder(p.choice.beforeJoin.From, d.Held.Earlier).Backup
-		for _, id := range append(p.unloadedDumpIDsFor(from, d), d.Held.ID()) {
+	for _, d := range slices.Concat(p.choice.beforeJoin.Sources, p.choice.afterJoin.Sources) {
+		holder := p.places.BackupHoldingPart(p.choice.beforeJoin.From, d.Source.Earlier).Backup
+		for _, id := range append(p.unloadedDumpIDsFor(from, d), d.Source.ID()) {
 			switch part := p.restoreSinceBackup(holder, id); {
 			case part == nil:
 			case part.From == holder.ID:
@@ -73,14 +73,14 @@ func (p *Refill) warnOfRepeatedOrUndoneRestores() {
 
 // unloadedDumpIDsFor returns the IDs of the dumps in a backup whose database servers use the restored files. It omits
 // the dumps that the refill loads.
-func (p *Refill) unloadedDumpIDsFor(b *state.Backup, files data.Restored) (ids []string) {
+func (p *Refill) unloadedDumpIDsFor(b *state.Backup, files data.RestoredSource) (ids []string) {
 	for _, held := range b.Data {
-		isFed := func(d data.Restored) bool { return d.Held.ID() == held.ID() }
-		if held.Dump == nil || slices.ContainsFunc(p.choice.afterJoin.List, isFed) {
+		isFed := func(d data.RestoredSource) bool { return d.Source.ID() == held.ID() }
+		if held.Dump == nil || slices.ContainsFunc(p.choice.afterJoin.Sources, isFed) {
 			continue
 		}
 		server := p.Cluster.Workloads.Application(held.Dump.Service)
-		if server != nil && data.Uses(server, &files.Place) {
+		if server != nil && data.ServiceMounts(server, &files.Destination) {
 			ids = append(ids, held.ID())
 		}
 	}

@@ -19,38 +19,38 @@ import (
 func (p *Planner) restoresAnonymousVolume(db *cluster.AnonymousDatabase) bool {
 	return slices.ContainsFunc(p.Cluster.Sources.All, func(s *cluster.Source) bool {
 		return s.Volume == db.Volume && s.IsAnonymous &&
-			p.Data.Restores(data.Restore{}, state.BackupData{Kind: s.Kind, Name: s.Name})
+			p.Data.PlanRestoresSource(data.Restore{}, state.BackupData{Kind: s.Kind, Name: s.Name})
 	})
 }
 
 // planRequestedDataRestore plans a requested restore of data, images and containers into a running swarm. It changes
 // none of the swarm's objects.
 func (p *Planner) planRequestedDataRestore() {
-	if p.IsBusy() {
+	if p.IsAnotherRunActive() {
 		return
 	}
 	goal := cluster.Goal{Value: "restore data of backup " + p.In.Restore}
-	if p.In.Restore == "latest" && p.finder.RefusesClock(goal) {
+	if p.In.Restore == "latest" && p.finder.RefuseIfClockIsBehind(goal) {
 		return
 	}
 	if p.refuseIfForkedOrSplit(goal) {
 		return
 	}
-	c, why := p.finder.AskedBackup()
+	c, why := p.finder.RequestedBackup()
 	if c == nil {
-		p.Unmet(p.finder.NoBackup(goal, why))
+		p.AddUnmetGoal(p.finder.NoBackupGoal(goal, why))
 		return
 	}
-	if why := p.finder.Unreadable(c); why != "" {
-		p.Unmet(cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: why, Remedy: diag.Remedy(diag.BackupUnfit)})
+	if why := p.finder.DecryptionProblem(c); why != "" {
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: why, Remedy: diag.Remedy(diag.BackupUnfit)})
 		return
 	}
 	through := p.Cluster.Quorum.PreferredManager()
 	if !p.Cluster.Quorum.IsSwarmUsable() || through == nil {
-		if u := p.places.Undeclared(c.Backup); u != nil {
-			p.Unmet(*u)
+		if u := p.places.RefuseUnplaceableSources(c.Backup); u != nil {
+			p.AddUnmetGoal(*u)
 		}
-		p.Unmet(cluster.Unmet{
+		p.AddUnmetGoal(cluster.Unmet{
 			Code:   diag.NotHealthy,
 			About:  goal,
 			Reason: "No manager of the swarm is available, so the services that use the data can't be stopped.",
@@ -61,64 +61,64 @@ func (p *Planner) planRequestedDataRestore() {
 	}
 	c, u := p.Inner.withRenamedSources(c, p.In.Only)
 	if u != nil {
-		p.Unmet(p.finder.WithAlternativeBackupRemedy(*u, c.Backup))
+		p.AddUnmetGoal(p.finder.WithAlternativeBackupRemedy(*u, c.Backup))
 		return
 	}
 	c, unread := p.Inner.withMissingSubpaths(c, nil)
-	list, u := p.places.Restorable(c, func(id string) bool { return p.WantsPart(id) || isSubpathSource(c.Backup, id) })
+	list, u := p.places.RestorableSources(c, func(id string) bool { return p.WantsPart(id) || isSubpathSource(c.Backup, id) })
 	if u = cmp.Or(unread, u); u != nil {
-		p.Unmet(p.finder.WithAlternativeBackupRemedy(*u, c.Backup))
+		p.AddUnmetGoal(p.finder.WithAlternativeBackupRemedy(*u, c.Backup))
 		return
 	}
 	for i, d := range list {
-		list[i].Fills = d.Held.Inside != nil && !p.WantsPart(d.Held.ID())
+		list[i].OnlyIfMissing = d.Source.Inside != nil && !p.WantsPart(d.Source.ID())
 	}
-	slices.SortStableFunc(list, func(x, y data.Restored) int {
+	slices.SortStableFunc(list, func(x, y data.RestoredSource) int {
 		return fillsEmptyLocationRank(y) - fillsEmptyLocationRank(x)
 	})
-	if !selection.Holds(p.Selectable(c.Backup), p.WantsPart) {
-		p.Unmet(cluster.Unmet{
+	if !selection.BackupHasMatchingPart(p.WithSelectableSources(c.Backup), p.WantsPart) {
+		p.AddUnmetGoal(cluster.Unmet{
 			Code:  diag.DataUnfit,
 			About: goal,
 			Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.",
-				c.Backup.ID, words.Few(selection.PartsOf(c.Backup), selection.MostParts)),
+				c.Backup.ID, words.Few(selection.PartsOf(c.Backup), selection.MaxListedParts)),
 			Remedy: "Use -only to name a part that the backup holds, or remove -exclude.",
 		})
 		return
 	}
 	r := data.Restore{
-		ID:      p.Data.NewRestoreID(c),
-		From:    c,
-		List:    list,
-		To:      p.places.LiveTarget(c.Backup),
-		Replace: true,
-		Through: through,
-		Why:     "You asked for a data restore",
+		ID:                   p.Data.NewRestoreID(c),
+		From:                 c,
+		Sources:              list,
+		Target:               p.places.LiveTarget(c.Backup),
+		ReplacesExistingData: true,
+		Manager:              through,
+		Reason:               "You asked for a data restore",
 	}
-	r.Images = p.images.ImageLoads(c.Backup, r.To, p.WantsPart, true)
+	r.Images = p.images.ImageLoads(c.Backup, r.Target, p.WantsPart, true)
 	var lacks []state.Fault
-	if u = p.places.Former(goal, &r); u == nil {
-		lacks, u = p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool { return p.NamesPart(c.Held.ID()) })
+	if u = p.places.TakeOverInterruptedRestores(goal, &r); u == nil {
+		lacks, u = p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool { return p.WantsPartExplicitly(c.Record.ID()) })
 	}
 	if u == nil && len(lacks) == 0 {
 		p.comparisons.planComparisonOfRequested(r, nil)
 	}
 	switch {
 	case u != nil:
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 	case len(lacks) > 0:
-		p.Unmet(cluster.Unmet{
+		p.AddUnmetGoal(cluster.Unmet{
 			Code:   diag.DataUnfit,
 			About:  goal,
 			Reason: strings.Join(state.FaultTexts(lacks), " "),
 			Remedy: "To continue without the container, leave it out: -exclude=container.NAME",
 		})
-	case len(r.List)+len(r.Images)+len(r.Containers) > 0:
-		p.Data.RestoreSteps(r)
-	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.NamesPart(c.ID()) }):
-		p.AllThere = "the containers already match backup " + c.Backup.ID
+	case len(r.Sources)+len(r.Images)+len(r.Containers) > 0:
+		p.Data.AddRestoreSteps(r)
+	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.WantsPartExplicitly(c.ID()) }):
+		p.NothingToDoSummary = "the containers already match backup " + c.Backup.ID
 	default:
-		p.AllThere = "no node is missing an image of backup " + c.Backup.ID
+		p.NothingToDoSummary = "no node is missing an image of backup " + c.Backup.ID
 	}
 }
 
@@ -173,7 +173,7 @@ func (p *Planner) refuseIfForkedOrSplit(goal cluster.Goal) bool {
 	if is.Name != cluster.Forked && is.Name != cluster.Split {
 		return false
 	}
-	p.Unmet(cluster.Unmet{
+	p.AddUnmetGoal(cluster.Unmet{
 		Code:   diag.NotHealthy,
 		About:  goal,
 		Reason: words.Sentence(is.Reason),
@@ -185,20 +185,20 @@ func (p *Planner) refuseIfForkedOrSplit(goal cluster.Goal) bool {
 // planRequestedParts plans a requested restore of parts into a running swarm. The applications' data is restored first,
 // so that no service starts without its data, and the swarm's objects follow.
 func (p *Planner) planRequestedParts() {
-	if !slices.ContainsFunc(p.In.Only, selection.IsObject) {
+	if !slices.ContainsFunc(p.In.Only, selection.SelectsSwarmObjects) {
 		p.planRequestedDataRestore()
 		return
 	}
-	if p.IsBusy() {
+	if p.IsAnotherRunActive() {
 		return
 	}
 	goal := cluster.Goal{Value: "bring back " + words.Some(p.In.Only) + " from backup " + p.In.Restore}
 	through := p.Cluster.Quorum.PreferredManager()
 	switch {
-	case p.In.Restore == "latest" && p.finder.RefusesClock(goal), p.refuseIfForkedOrSplit(goal):
+	case p.In.Restore == "latest" && p.finder.RefuseIfClockIsBehind(goal), p.refuseIfForkedOrSplit(goal):
 		return
 	case !p.Cluster.Quorum.IsSwarmUsable() || through == nil:
-		p.Unmet(cluster.Unmet{
+		p.AddUnmetGoal(cluster.Unmet{
 			Code:   diag.NotHealthy,
 			About:  goal,
 			Reason: "No manager of the swarm is available, so nothing can be restored into the swarm.",
@@ -206,7 +206,7 @@ func (p *Planner) planRequestedParts() {
 		})
 		return
 	case p.In.NoLock:
-		p.Unmet(cluster.Unmet{
+		p.AddUnmetGoal(cluster.Unmet{
 			Code:   diag.LockNeeded,
 			About:  goal,
 			Reason: "Changing objects of the swarm needs the cluster's lock, which -lock=false does not take.",
@@ -218,14 +218,14 @@ func (p *Planner) planRequestedParts() {
 		return
 	}
 	withData := slices.ContainsFunc(p.In.Only, func(part string) bool {
-		return part != selection.PartSwarm && !selection.IsObject(part)
+		return part != selection.PartSwarm && !selection.SelectsSwarmObjects(part)
 	})
 	parts, u := p.search.OpenRequestedBackup(goal)
 	if u == nil && p.In.Restore == "latest" && slices.Contains(p.In.Only, selection.PartMissing) {
 		parts, u = p.search.OpenBackupWithMissingParts(goal, parts)
 	}
 	if u != nil {
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 		return
 	}
 	from := p.search.CandidateOf(parts)
@@ -233,12 +233,12 @@ func (p *Planner) planRequestedParts() {
 		from = p.finder.FillGapsFromOtherBackups(from, true)
 	}
 	if !withData && p.In.Restore == "latest" {
-		p.finder.UsesOneBranch(from.Backup, p.finder.OtherBranch())
+		p.finder.WarnOfOtherBranch(from.Backup, p.finder.OtherBranchNote())
 	}
 	b := &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup),
 		goal: goal, through: through, withData: withData}
 	if u := b.dataChoice().addMissingSubpaths(); u != nil {
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 		return
 	}
 	b.choice().choose()
@@ -250,7 +250,7 @@ func (p *Planner) planRequestedParts() {
 				"Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
 		}
 	}
-	hasNoWork := len(b.made)+len(b.updated)+len(r.List)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0
+	hasNoWork := len(b.made)+len(b.updated)+len(r.Sources)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0
 	asksForStack := p.In.Restore == "latest" && slices.ContainsFunc(p.In.Only, selection.IsStack) &&
 		!slices.Contains(p.In.Only, selection.PartMissing)
 	// A later backup may hide the loss of some of the stack's services.
@@ -265,11 +265,11 @@ func (p *Planner) planRequestedParts() {
 	}
 	switch {
 	case u != nil:
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 	case b.refused:
 	case hasNoWork:
 		for _, h := range p.search.EarlierDeletionTasks {
-			p.Unmet(cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: h.Text, Remedy: h.Remedy})
+			p.AddUnmetGoal(cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: h.Text, Remedy: h.Remedy})
 		}
 		if len(p.search.EarlierDeletionTasks) == 0 {
 			b.nothingToDo()

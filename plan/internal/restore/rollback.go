@@ -42,7 +42,7 @@ type rollback struct {
 func (p *Planner) planRollback(goal cluster.Goal, through *cluster.Node) {
 	parts, u := p.search.OpenRequestedBackup(goal)
 	if u != nil {
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 		return
 	}
 	from := p.search.CandidateOf(parts)
@@ -50,13 +50,13 @@ func (p *Planner) planRollback(goal cluster.Goal, through *cluster.Node) {
 		objectsBack: &objectsBack{common: p.common, parts: parts, from: from, to: p.places.LiveTarget(from.Backup),
 			goal: goal, through: through, withData: true}}
 	if u := p.search.CheckApplicationsInBackup(goal, parts, from.Backup); u != nil {
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 		return
 	}
 	b.applications = b.limitToApplicationsInBackup()
 	b.servicesAddedSinceBackup = b.liveServicesNotInBackup(p.WantsApplication)
 	if u := b.splitSharedDirectories(); u != nil {
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 		return
 	}
 	b.excludeRelinkedFiles()
@@ -64,10 +64,10 @@ func (p *Planner) planRollback(goal cluster.Goal, through *cluster.Node) {
 	b.choice().choose()
 	r, u := b.dataChoice().chooseData()
 	if u != nil {
-		p.Unmet(*u)
+		p.AddUnmetGoal(*u)
 		return
 	}
-	r.Why = "Rolls " + words.Some(b.applications) + " back"
+	r.Reason = "Rolls " + words.Some(b.applications) + " back"
 	b.reloadImages(&r)
 	b.takeOverInterruptedRollback(&r)
 	b.refuseChangesToSharedParts(r)
@@ -79,7 +79,7 @@ func (p *Planner) planRollback(goal cluster.Goal, through *cluster.Node) {
 	b.comparisons.planComparisonOfRequested(r, b.asked)
 	objectChanges := len(b.made) + len(b.updated) + len(b.connections)
 	additions := len(b.servicesAddedSinceBackup) + len(b.containersAddedSinceBackup())
-	if objectChanges+additions+len(r.InPlaceOf) == 0 && !r.Brings() {
+	if objectChanges+additions+len(r.SupersededRestoreIDs) == 0 && !r.HasAnythingToRestore() {
 		b.finishWithoutSteps(r)
 		return
 	}
@@ -98,14 +98,14 @@ func (b *rollback) reloadImages(r *data.Restore) {
 			continue
 		}
 		isLoaded := slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool {
-			return l.Held.Image.Reference == held.Image.Reference
+			return l.Source.Image.Reference == held.Image.Reference
 		})
 		isPinned := slices.ContainsFunc(b.Plan.Images, func(o document.ServiceImage) bool {
 			return o.Reference == held.Image.Reference && o.Pin != ""
 		})
 		nodes := b.nodesRunningOtherImage(held.Image.Reference, b.WantsApplication)
 		if len(nodes) > 0 && !isLoaded && !isPinned {
-			r.Images = append(r.Images, data.ImageLoad{Held: held, Nodes: nodes})
+			r.Images = append(r.Images, data.ImageLoad{Source: held, Nodes: nodes})
 		}
 	}
 }
@@ -120,14 +120,14 @@ func (b *rollback) takeOverInterruptedRollback(r *data.Restore) {
 			name, _ := state.SplitContainerID(id)
 			users = append(users, name)
 		}
-		isTaken := slices.Contains(r.InPlaceOf, pending.ID) || r.TakesOver[pending.ID] != nil
+		isTaken := slices.Contains(r.SupersededRestoreIDs, pending.ID) || r.PartsTakenOverByRestoreID[pending.ID] != nil
 		hasOwn := slices.ContainsFunc(users, isOwn)
 		switch isOnlyOwn := lists.Count(users, isOwn) == len(users); {
 		case !isTaken && !hasOwn:
 		case pending.Rollback != nil &&
 			(isOnlyOwn || slices.Equal(pending.Rollback.Parts, selection.PartFlags(b.only, b.exclude))):
-			r.InPlaceOf = lists.AppendNew(r.InPlaceOf, pending.ID)
-			r.Withheld = lists.AppendNew(r.Withheld, pending.Waiting...)
+			r.SupersededRestoreIDs = lists.AppendNew(r.SupersededRestoreIDs, pending.ID)
+			r.ServicesKeptStopped = lists.AppendNew(r.ServicesKeptStopped, pending.Waiting...)
 			b.interruptedRollback = pending.Rollback
 		case pending.Rollback != nil || !isTaken:
 			b.refuseRollback(diag.RollbackUnfinished, "Finish that restore first: requeen apply",
@@ -139,7 +139,7 @@ func (b *rollback) takeOverInterruptedRollback(r *data.Restore) {
 // refuseRollback marks the rollback as refused, and records its goal as unmet.
 func (b *rollback) refuseRollback(code, remedy, format string, args ...any) {
 	b.refused = true
-	b.Unmet(cluster.Unmet{
+	b.AddUnmetGoal(cluster.Unmet{
 		Code:   code,
 		About:  b.goal,
 		Reason: words.Sentence(fmt.Sprintf(format, args...)),
@@ -173,7 +173,7 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 			selection.ApplicableExcludes(b.exclude, b.parts.Live, b.parts.LiveAttachments))
 	}
 	block := cmp.Or(b.Cluster.Declared.Backup(b.from.Backup.Backup),
-		lists.Pointer(b.Cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
+		lists.FindPointer(b.Cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
 	why := ""
 	switch {
 	case b.interruptedRollback != nil: // The interrupted rollback made its backup before it replaced anything.
@@ -191,7 +191,7 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 			d.BackupOnly = undone
 		}
 	}
-	replacesData := slices.ContainsFunc(r.List, func(d data.Restored) bool { return !d.Fills })
+	replacesData := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool { return !d.OnlyIfMissing })
 	if replacesData && d.BackupBlock != "" {
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
 			Text: "A backup is made first, so that the rollback can be undone. " +
@@ -211,29 +211,29 @@ func (b *rollback) recordRollbackInPlan(r data.Restore) {
 // applications.
 func (b *rollback) quickBackupMayLack(part string, applications []string) bool {
 	held := b.from.Backup.Source(part)
-	isOwnCopy := held != nil && held.IsLeftBehind && state.Includes(applications, held.Application)
+	isOwnCopy := held != nil && held.IsLeftBehind && state.IncludesApplication(applications, held.Application)
 	return !selection.IsApplication(part) && !isOwnCopy
 }
 
 // planSteps adds the services and containers to stop and to wait for to r, and then adds the rollback's steps to the
 // plan.
 func (b *rollback) planSteps(r data.Restore) {
-	if r.Brings() || len(r.InPlaceOf) > 0 {
-		r.Withheld, r.Stopped = append(r.Withheld, b.servicesToStop()...), b.runningContainers()
+	if r.HasAnythingToRestore() || len(r.SupersededRestoreIDs) > 0 {
+		r.ServicesKeptStopped, r.ContainersToStop = append(r.ServicesKeptStopped, b.servicesToStop()...), b.runningContainers()
 	}
 	// Updated services are always stopped first. Otherwise a task of the current release could be mistaken for the
 	// restored one, or the swarm could roll back to the current release.
 	updated := lists.Filter(b.servicesToStop(), func(name string) bool {
 		return slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Name == name })
 	})
-	r.Withheld = append(r.Withheld, updated...)
+	r.ServicesKeptStopped = append(r.ServicesKeptStopped, updated...)
 	r.Purpose = data.Rollback
 	r.Objects = b.writer().definitions(r, b.requestedServiceNames(func(state.Spec) bool { return true }))
 	r.Objects.Rest.Steps = append(b.stepsToStopAddedWorkloads(r), r.Objects.Rest.Steps...)
-	r.Objects.StayStopped = lists.Map(b.containersAddedSinceBackup(), selection.LiveContainer.PartName)
-	r.Wait.Services = b.requestedServiceNames(b.writer().isAwaited)
+	r.Objects.ContainersLeftStopped = lists.Map(b.containersAddedSinceBackup(), selection.LiveContainer.PartName)
+	r.ExtraWait.Services = b.requestedServiceNames(b.writer().isAwaited)
 	b.writer().addNetworkConnectionStep(&r)
-	b.Data.RestoreSteps(r)
+	b.Data.AddRestoreSteps(r)
 	b.writer().warnOfObjects()
 }
 
@@ -287,7 +287,7 @@ func (b *rollback) containersAddedSinceBackup() []selection.LiveContainer {
 		ran := slices.ContainsFunc(b.from.Backup.Containers, func(held state.BackupContainer) bool {
 			return held.Running && held.Name == c.Name && b.Cluster.Membership.Successor(held.Node, held.NodeID) == c.Node
 		})
-		isKept := c.Excluded || state.NamedBy(b.In.Exclude, c.PartName()) || !b.wouldBackUpContainer(c)
+		isKept := c.Excluded || state.AnyPatternMatches(b.In.Exclude, c.PartName()) || !b.wouldBackUpContainer(c)
 		return b.WantsApplication(c.Application()) && b.isRunningOrToBeRestarted(c) && !ran && !isKept
 	})
 }
@@ -307,7 +307,7 @@ func (b *rollback) wouldBackUpContainer(c selection.LiveContainer) bool {
 // stepsToStopAddedWorkloads returns the steps that permanently stop the services and containers that were added after
 // the backup. If the rollback is abandoned before these steps, they are started again.
 func (b *rollback) stepsToStopAddedWorkloads(r data.Restore) (steps []data.Definition) {
-	for _, list := range words.Alike(b.containersAddedSinceBackup(),
+	for _, list := range words.GroupBy(b.containersAddedSinceBackup(),
 		func(c selection.LiveContainer) string { return c.Node.Declared.Name }) {
 		names := lists.Map(list, func(c selection.LiveContainer) string { return c.Name })
 		b.Plan.Hazards = append(b.Plan.Hazards, document.Hazard{
@@ -338,11 +338,11 @@ func (b *rollback) stepsToStopAddedWorkloads(r data.Restore) (steps []data.Defin
 // follows "which" in the step's reason.
 func stopServicesStep(r data.Restore, names []string, why string) data.Definition {
 	return data.Definition{
-		Node: r.Through,
+		Node: r.Manager,
 		Step: document.Step{
 			Kind:           document.Adapt,
 			Risk:           document.Interrupts,
-			TimeoutSeconds: draft.Seconds(data.ReleaseTimeout),
+			TimeoutSeconds: draft.Seconds(data.ResumeTimeout),
 			DataRestore:    &document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: names},
 			Adapt:          &document.Adaptation{Stopped: names},
 			Reason:         "Stops " + words.List(names) + ", which " + why + ". Nothing is removed.",
@@ -383,7 +383,7 @@ func (b *objectsBack) workloadsToRollBack() (users []*state.Application) {
 		}
 	}
 	for _, c := range b.from.Backup.Containers {
-		if b.WantsApplication(c.Application) && !state.NamedBy(b.In.Exclude, c.ID()) {
+		if b.WantsApplication(c.Application) && !state.AnyPatternMatches(b.In.Exclude, c.ID()) {
 			users = append(users, &state.Application{Name: c.Name, Image: c.Image, Mounts: c.Mounts})
 		}
 	}
@@ -410,7 +410,7 @@ func usesSource(a *state.Application, held state.BackupData, place *cluster.Sour
 	case held.Dump != nil:
 		return held.Dump.Service == a.Name
 	}
-	return place.Kind != "" && data.UsesAsData(a, place)
+	return place.Kind != "" && data.ServiceMountsAsData(a, place)
 }
 
 // expandApplicationsToParts adds the sources and containers of the rolled-back applications to -only. The
@@ -419,7 +419,7 @@ func (b *rollback) expandApplicationsToParts() {
 	backup, users := b.from.Backup, b.workloadsToRollBack()
 	var own, ids []string
 	for _, held := range backup.Data {
-		if b.belongsToRolledBackApplications(held, users) && !state.NamedBy(b.In.Exclude, held.ID()) &&
+		if b.belongsToRolledBackApplications(held, users) && !state.AnyPatternMatches(b.In.Exclude, held.ID()) &&
 			!slices.Contains(b.splitDirectoryIDs, held.ID()) {
 			own = append(own, held.ID())
 		}
@@ -433,7 +433,7 @@ func (b *rollback) expandApplicationsToParts() {
 	exclude := slices.Clone(b.In.Exclude)
 	// A name without a node would also match another application's copy on another node.
 	for _, held := range backup.Data {
-		if state.NamedBy(ids, held.ID()) && !isOwn(held.ID()) && !b.WantsPart(held.ID()) {
+		if state.AnyPatternMatches(ids, held.ID()) && !isOwn(held.ID()) && !b.WantsPart(held.ID()) {
 			exclude = append(exclude, held.ID())
 		}
 	}
@@ -476,7 +476,7 @@ func (b *objectsBack) nodesRunningOtherImage(reference string, isSelected func(a
 		return hasTag && c.Running && !isHeld && isSelected(cmp.Or(a.Stack, a.Name))
 	}
 	return lists.Filter(b.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
-		return !state.IsPinned(reference) && n.Host.Storage != nil &&
+		return !state.IsPinnedImage(reference) && n.Host.Storage != nil &&
 			slices.ContainsFunc(n.Host.Storage.Containers, runsOther)
 	})
 }

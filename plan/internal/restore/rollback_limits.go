@@ -25,46 +25,46 @@ import (
 func (b *rollback) refuseChangesToSharedParts(r data.Restore) {
 	refuse := func(id string, users []string) {
 		others := lists.Set(slices.DeleteFunc(users, b.WantsApplication))
-		if len(others) > 0 && !state.NamedBy(b.only, id) {
+		if len(others) > 0 && !state.AnyPatternMatches(b.only, id) {
 			b.refuseRollback(diag.SharedPart, fmt.Sprintf("To leave it as it is, add -exclude=%[1]s. "+
 				"To roll it back for all applications that use it, add -only=%[1]s", words.Argument(id)),
 				"%s also %s %s, and would be changed by the rollback", words.Some(others),
 				words.Plural(len(others), "uses", "use"), id)
 		}
 	}
-	for _, d := range r.List {
-		if !d.Fills {
-			refuse(d.Held.ID(), b.applicationsUsingDestination(d))
+	for _, d := range r.Sources {
+		if !d.OnlyIfMissing {
+			refuse(d.Source.ID(), b.applicationsUsingDestination(d))
 		}
 	}
 	for _, load := range r.Images {
-		if load.MovesTag() {
-			refuse(load.Held.ID(), b.applicationsUsingTag(load))
+		if load.ReplacesTaggedImage() {
+			refuse(load.Source.ID(), b.applicationsUsingTag(load))
 		}
 	}
 }
 
 // applicationsUsingDestination returns the applications that currently use the location to which a source is restored.
 // It includes applications that no longer run, but had files in the directory.
-func (b *rollback) applicationsUsingDestination(d data.Restored) (names []string) {
-	if d.Held.Inside != nil {
-		names = append([]string{d.Held.Application}, d.Held.OtherApplications...)
-	} else if d.Held.Kind == state.DataDirectory {
+func (b *rollback) applicationsUsingDestination(d data.RestoredSource) (names []string) {
+	if d.Source.Inside != nil {
+		names = append([]string{d.Source.Application}, d.Source.OtherApplications...)
+	} else if d.Source.Kind == state.DataDirectory {
 		live := b.Cluster.Sources.ApplicationNames()
-		names = slices.DeleteFunc(append([]string{d.Held.Application}, d.Held.OtherApplications...),
+		names = slices.DeleteFunc(append([]string{d.Source.Application}, d.Source.OtherApplications...),
 			func(name string) bool { return name == "" || slices.Contains(live, name) })
 	}
-	services := d.Place.Quiesce
+	services := d.Destination.Quiesce
 	if d.IsDump() {
-		services = d.Place.Dump.Clients
+		services = d.Destination.Dump.Clients
 	}
 	for _, name := range services {
-		if a := b.Cluster.Workloads.Application(name); a != nil && !d.IsOnlySeenBy(a) {
+		if a := b.Cluster.Workloads.Application(name); a != nil && !d.IsOnlyVisibleViaSystemMount(a) {
 			names = append(names, b.Cluster.Workloads.ApplicationOf(name))
 		}
 	}
 	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
-		if (c.Node == d.Node || d.Held.Shared) && data.UsesAsData(&state.Application{Mounts: c.Mounts}, &d.Place) {
+		if (c.Node == d.Node || d.Source.Shared) && data.ServiceMountsAsData(&state.Application{Mounts: c.Mounts}, &d.Destination) {
 			names = append(names, c.Application())
 		}
 	}
@@ -74,14 +74,14 @@ func (b *rollback) applicationsUsingDestination(d data.Restored) (names []string
 // applicationsUsingTag returns the applications whose next task or container would run the loaded image, because they
 // use its tag.
 func (b *rollback) applicationsUsingTag(load data.ImageLoad) (names []string) {
-	tag := state.LocalTag(load.Held.Image.Reference)
+	tag := state.LoadedImageTag(load.Source.Image.Reference)
 	for _, a := range b.Cluster.Observed.Swarm.Applications {
-		if state.LocalTag(a.Image) == tag {
+		if state.LoadedImageTag(a.Image) == tag {
 			names = append(names, cmp.Or(a.Stack, a.Name))
 		}
 	}
 	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
-		if slices.Contains(load.Nodes, c.Node) && state.LocalTag(c.Image) == tag {
+		if slices.Contains(load.Nodes, c.Node) && state.LoadedImageTag(c.Image) == tag {
 			names = append(names, c.Application())
 		}
 	}
@@ -99,22 +99,22 @@ func (b *rollback) refuseIncompleteRollback() {
 	users := b.workloadsToRollBack()
 	for _, d := range b.Cluster.Sources.All {
 		isMounted := slices.ContainsFunc(d.Applications, b.WantsApplication) &&
-			slices.ContainsFunc(users, func(a *state.Application) bool { return data.UsesAsData(a, d) })
+			slices.ContainsFunc(users, func(a *state.Application) bool { return data.ServiceMountsAsData(a, d) })
 		isListed := slices.ContainsFunc(b.from.Backup.Data, func(held state.BackupData) bool {
 			now := state.BackupData{Name: d.Name, Layout: d.Layout}
 			if now.IsNestedIn(held) && !held.Omits(now) && b.WantsPart(held.ID()) {
 				return true
 			}
 			return held.Kind == d.Kind &&
-				slices.Contains([]string{state.SourceSubject(d.Name), d.Volume, d.Path}, state.SourceSubject(held.Name))
+				slices.Contains([]string{state.SourceVolumeOrPath(d.Name), d.Volume, d.Path}, state.SourceVolumeOrPath(held.Name))
 		})
-		if isMounted && !isListed && !d.Durability.IsDisposable() && !state.NamedBy(b.In.Exclude, d.ID()) {
+		if isMounted && !isListed && !d.Durability.IsDisposable() && !state.AnyPatternMatches(b.In.Exclude, d.ID()) {
 			ids = lists.AppendNew(ids, d.ID())
 		}
 	}
 	if len(ids) > 0 {
 		b.refuseRollback(diag.DataUnfit,
-			"Name another backup (requeen backup list). Or keep the current data: add"+selection.Flags("exclude", ids),
+			"Name another backup (requeen backup list). Or keep the current data: add"+selection.FormatListFlag("exclude", ids),
 			"Backup %s does not hold %s, so the old release would run on the current data",
 			b.parts.Backup, words.Few(ids, 8))
 	}
@@ -125,17 +125,17 @@ func (b *rollback) refuseIncompleteRollback() {
 // do not use them afterwards.
 func (b *objectsBack) unrestoredDataIDs(r data.Restore, isSelected func(application string) bool) (ids []string) {
 	for _, s := range b.Cluster.Sources.Inventory().Sources {
-		isBrought := slices.ContainsFunc(r.List, func(d data.Restored) bool {
-			isInside := d.Place.Path != "" && state.Within(s.Subject, d.Place.Path) && b.from.Backup.Source(s.ID()) == nil
-			isDivided := d.Held.Inside != nil && s.Kind == state.DataVolume && d.Held.Inside.OuterID() == s.ID()
-			isWhereUsed := d.Place.Node == s.Node || s.Shared && d.Held.Shared || s.IsLeftBehind ||
+		isBrought := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool {
+			isInside := d.Destination.Path != "" && state.IsPathWithin(s.Subject, d.Destination.Path) && b.from.Backup.Source(s.ID()) == nil
+			isDivided := d.Source.Inside != nil && s.Kind == state.DataVolume && d.Source.Inside.OuterID() == s.ID()
+			isWhereUsed := d.Destination.Node == s.Node || s.IsOnNetworkShare && d.Source.Shared || s.IsLeftBehind ||
 				d.Node == b.Cluster.Homes.MisplacedOn(s.ID())
-			return isWhereUsed && (isInside || isDivided || d.Held.ID() == s.ID() ||
-				slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
+			return isWhereUsed && (isInside || isDivided || d.Source.ID() == s.ID() ||
+				slices.Contains([]string{d.Destination.Volume, d.Destination.Path}, s.Subject))
 		})
 		held := b.from.Backup.Source(s.ID())
 		// Without a restore step, or with -skip-backup, no backup saves the files that were written there since.
-		startsEmpty := held != nil && b.places.IsNeedless(*held) && r.Brings() && !b.In.SkipBackup
+		startsEmpty := held != nil && b.places.IsEmptyAnonymousVolume(*held) && r.HasAnythingToRestore() && !b.In.SkipBackup
 		if s.Kind == state.DataImage || isBrought || startsEmpty {
 			continue
 		}
@@ -195,13 +195,13 @@ func (b *rollback) imagesNotRolledBack() (excluded, unknown []string) {
 		return selection.IsService(s) && len(b.Plan.ImageOf(s.Name).IDs) == 0
 	})
 	images := lists.Map(open, func(s state.Spec) string { return s.Fields["image"].Value })
-	for _, image := range slices.DeleteFunc(lists.Set(images), state.IsPinned) {
+	for _, image := range slices.DeleteFunc(lists.Set(images), state.IsPinnedImage) {
 		held := lists.Filter(b.from.Backup.Data, func(d state.BackupData) bool {
 			return d.Image != nil && d.Image.Reference == image
 		})
 		switch {
 		case slices.ContainsFunc(held, func(d state.BackupData) bool { return b.WantsPart(d.ID()) }):
-		case len(held) > 0 || state.NamedBy(b.exclude, data.ImagePart(image)):
+		case len(held) > 0 || state.AnyPatternMatches(b.exclude, data.ImageSelector(image)):
 			excluded = append(excluded, image)
 		default:
 			unknown = append(unknown, image)
@@ -215,13 +215,13 @@ func (b *rollback) imagesNotRolledBack() (excluded, unknown []string) {
 func (b *rollback) finishWithoutSteps(r data.Restore) {
 	if _, unknown := b.imagesNotRolledBack(); len(unknown) > 0 {
 		b.refuseRollback(diag.DataUnfit, b.oldImageRemedy()+". To keep the current image, add"+
-			selection.Flags("exclude", lists.Map(unknown, data.ImagePart)),
+			selection.FormatListFlag("exclude", lists.Map(unknown, data.ImageSelector)),
 			"%s Nothing else needs to be changed", b.unknownImagesMessage(unknown))
 		return
 	}
 	b.warnOfPartsNotRolledBack(r)
 	b.writer().warnOfDependencies(r)
-	b.AllThere = "everything that you asked for already matches backup " + b.parts.Backup
+	b.NothingToDoSummary = "everything that you asked for already matches backup " + b.parts.Backup
 }
 
 // warnOfUnrestoredStackParts warns about the images, data and added services that -only=stack.NAME leaves unchanged,
@@ -229,7 +229,7 @@ func (b *rollback) finishWithoutSteps(r data.Restore) {
 func (b objectWriter) warnOfUnrestoredStackParts(r data.Restore) {
 	for _, name := range latest.ApplicationsInBackup(b.parts, b.from.Backup) {
 		isStack := slices.ContainsFunc(b.asked, func(s state.Spec) bool { return s.Stack() == name })
-		if !isStack || !state.NamedBy(b.In.Only, "stack."+name) {
+		if !isStack || !state.AnyPatternMatches(b.In.Only, "stack."+name) {
 			continue
 		}
 		isOf := func(application string) bool { return application == name }

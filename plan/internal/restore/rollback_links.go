@@ -17,7 +17,7 @@ import (
 func (b *rollback) excludeRelinkedFiles() {
 	backup, users := b.from.Backup, b.workloadsToRollBack()
 	for _, held := range backup.Data {
-		isUnnamed := !b.WantsPart(held.ID()) && !state.NamedBy(b.In.Exclude, held.ID())
+		isUnnamed := !b.WantsPart(held.ID()) && !state.AnyPatternMatches(b.In.Exclude, held.ID())
 		if !held.File || !isUnnamed || !b.belongsToRolledBackApplications(held, users) {
 			continue
 		}
@@ -43,7 +43,7 @@ func isMountedOnlyReadOnly(users []*state.Application, path string) bool {
 	isMounted := false
 	for _, a := range users {
 		for _, m := range a.Mounts {
-			if dir := m.Directory(); dir == "" || !state.Within(path, dir) {
+			if dir := m.Directory(); dir == "" || !state.IsPathWithin(path, dir) {
 				continue
 			}
 			if !m.ReadOnly {

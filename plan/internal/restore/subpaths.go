@@ -30,9 +30,9 @@ type subpathSelection struct {
 	isRestoredWhole func(outer state.BackupData) bool
 }
 
-// WithInner returns c with an additional source for each of the IDs that names a path inside a shared directory. It
+// WithNamedSubpaths returns c with an additional source for each of the IDs that names a path inside a shared directory. It
 // returns an unmet goal if such a directory can't be read.
-func (p *InnerSources) WithInner(c *lineage.Candidate, ids []string) (*lineage.Candidate, *cluster.Unmet) {
+func (p *InnerSources) WithNamedSubpaths(c *lineage.Candidate, ids []string) (*lineage.Candidate, *cluster.Unmet) {
 	c, _, u := p.withSubpathSources(c, subpathSelection{namedPaths: ids})
 	return c, u
 }
@@ -48,11 +48,11 @@ func (p *InnerSources) withSubpathSources(
 		place, isPlaced := p.Cluster.Locator.PlaceOf(c.Backup, outer)
 		outer.Path = cmp.Or(place.Path, p.sharedVolumeMountpoint(outer, place))
 		isVolume := outer.Kind == state.DataVolume && outer.Path != ""
-		isDecided := state.NamedBy(choice.namedPaths, outer.ID()) || state.NamedBy(p.In.Exclude, outer.ID())
+		isDecided := state.AnyPatternMatches(choice.namedPaths, outer.ID()) || state.AnyPatternMatches(p.In.Exclude, outer.ID())
 		if !isPlaced || isDecided {
 			continue
 		}
-		if !applications.MayBeDivided(outer) && !isVolume {
+		if !applications.MayHoldSeveralApplications(outer) && !isVolume {
 			continue
 		}
 		if choice.isRestoredWhole != nil && choice.isRestoredWhole(outer) {
@@ -66,7 +66,7 @@ func (p *InnerSources) withSubpathSources(
 			continue
 		}
 		if len(named) == 0 &&
-			!applications.MayOwnIn(outer, slices.Concat(choice.rolledBackApplications, choice.applicationsToFillIn)) {
+			!applications.MayOwnPathIn(outer, slices.Concat(choice.rolledBackApplications, choice.applicationsToFillIn)) {
 			continue
 		}
 		parts := slices.Concat(named, lists.Map(choice.rolledBackApplications, func(name string) string {
@@ -130,7 +130,7 @@ func (p *InnerSources) chooseDirectoryCopy(
 	if outer.PassedOver == "" || len(names) == 0 {
 		return outer
 	}
-	stored := p.finder.CopyIn(p.Cluster.Observed.Repository(c.Repository), c.Backup)
+	stored := p.finder.CopyInRepository(p.Cluster.Observed.Repository(c.Repository), c.Backup)
 	gone := lists.Filter(choice.applicationsToFillIn, func(name string) bool {
 		return !slices.Contains(p.Cluster.Sources.ApplicationNames(), name)
 	})
@@ -138,7 +138,7 @@ func (p *InnerSources) chooseDirectoryCopy(
 		names = gone
 	}
 	isChosen := func(name string) bool { return slices.Contains(names, name) }
-	own, earlier := stored.Source(outer.ID()), p.places.Holder(c, outer.Earlier).Backup.Source(outer.ID())
+	own, earlier := stored.Source(outer.ID()), p.places.BackupHoldingPart(c, outer.Earlier).Backup.Source(outer.ID())
 	isNewer := func(name string) bool { return isUsedBy(own, name) && !isUsedBy(earlier, name) }
 	isOthersLoss := stored.Grade(outer.ID()) == state.GradeSuspect && own.For(isChosen).Grade().IsTrusted()
 	if isOthersLoss || slices.ContainsFunc(names, isNewer) {
@@ -156,7 +156,7 @@ func isUsedBy(d *state.BackupData, application string) bool {
 // directory. If the observation has no answer yet, lookUpOrRequestOwnedPaths adds the query to the plan and returns
 // nil.
 func (p *InnerSources) lookUpOrRequestOwnedPaths(q state.OwnedQuery) *state.OwnedAnswer {
-	answer := lists.Pointer(p.Cluster.Observed.Owned, func(a *state.OwnedAnswer) bool {
+	answer := lists.FindPointer(p.Cluster.Observed.Owned, func(a *state.OwnedAnswer) bool {
 		return a.Backup == q.Backup && a.Outer.Name == q.Outer.Name && slices.Equal(a.Parts, q.Parts)
 	})
 	if answer == nil {
@@ -184,19 +184,19 @@ func (p *InnerSources) chosenPaths(
 	excluded := lists.Filter(held, func(o state.OwnedPath) bool {
 		return p.comparisons.excludesPath(outer.Inner(o).Path, outer.Node)
 	})
-	return state.Outermost(lists.Filter(held, func(o state.OwnedPath) bool {
+	return state.OutermostPaths(lists.Filter(held, func(o state.OwnedPath) bool {
 		isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
 		overlaps := func(e state.OwnedPath) bool {
-			return state.Within(o.Path, e.Path) || o.IsFolder && state.Within(e.Path, o.Path)
+			return state.IsPathWithin(o.Path, e.Path) || o.IsFolder && state.IsPathWithin(e.Path, o.Path)
 		}
 		isForeign := func(l state.OwnedPath) bool {
-			return state.Within(l.Path, o.Path) && !slices.Equal(l.Applications, o.Applications)
+			return state.IsPathWithin(l.Path, o.Path) && !slices.Equal(l.Applications, o.Applications)
 		}
 		switch {
 		case slices.ContainsFunc(excluded, overlaps),
 			o.IsFolder && len(selection.PathsInside(p.In.Exclude, outer.Inner(o).Path, outer.Node)) > 0:
 			return false
-		case state.NamedBy(choice.namedPaths, outer.InnerID(o.Path)):
+		case state.AnyPatternMatches(choice.namedPaths, outer.InnerID(o.Path)):
 			return true
 		case slices.ContainsFunc(choice.rolledBackApplications, isOwner):
 			return !o.IsFolder || !slices.ContainsFunc(live, isForeign)
@@ -216,9 +216,9 @@ func (p *InnerSources) withMissingSubpaths(
 		func(s state.Spec) bool { return selection.IsService(s) && !selection.IsObjectExcluded(p.In.Exclude, s) }),
 		selection.ApplicationNameOf)
 	for _, held := range c.Backup.Containers {
-		isAskedFor := slices.Contains(p.In.Only, selection.PartMissing) || state.NamedBy(p.In.Only, held.ID())
-		if isAskedFor && !state.NamedBy(p.In.Exclude, held.ID()) &&
-			!state.NamedBy(p.In.Exclude, selection.ApplicationPrefix+held.Application) {
+		isAskedFor := slices.Contains(p.In.Only, selection.PartMissing) || state.AnyPatternMatches(p.In.Only, held.ID())
+		if isAskedFor && !state.AnyPatternMatches(p.In.Exclude, held.ID()) &&
+			!state.AnyPatternMatches(p.In.Exclude, selection.ApplicationPrefix+held.Application) {
 			filled = append(filled, held.Application)
 		}
 	}
@@ -254,7 +254,7 @@ func (b *rollback) splitSharedDirectories() (u *cluster.Unmet) {
 				lists.Count(outer.OtherApplications, b.WantsApplication) == len(outer.OtherApplications)
 		}
 		isMounted := slices.ContainsFunc(users, func(a *state.Application) bool {
-			return applications.MountsWhole(a.Mounts, outer.Path)
+			return applications.MountsWholeDirectory(a.Mounts, outer.Path)
 		})
 		return isMounted || !outer.Found && !b.hasOtherUsers(outer)
 	}
@@ -278,7 +278,7 @@ func (b *rollback) hasOtherUsers(outer state.BackupData) bool {
 func (p *InnerSources) withRenamedSources(c *lineage.Candidate, parts []string) (*lineage.Candidate, *cluster.Unmet) {
 	b := *c.Backup
 	for _, part := range lists.Set(parts) {
-		old, into := selection.Renamed(part)
+		old, into := selection.SplitRename(part)
 		if into == "" || !p.WantsPart(part) {
 			continue
 		}
@@ -290,7 +290,7 @@ func (p *InnerSources) withRenamedSources(c *lineage.Candidate, parts []string) 
 				Remedy: remedy,
 			}
 		}
-		whole, u := p.WithInner(c, []string{old})
+		whole, u := p.WithNamedSubpaths(c, []string{old})
 		if u != nil {
 			return c, u
 		}
@@ -298,7 +298,7 @@ func (p *InnerSources) withRenamedSources(c *lineage.Candidate, parts []string) 
 		if held == nil || held.Missing {
 			others := lists.Filter(selection.PartsOf(c.Backup), c.Backup.Holds)
 			return c, refuse(fmt.Sprintf("Backup %s does not hold %s; it holds %s", b.ID, old,
-				cmp.Or(words.Few(others, selection.MostParts), "no data")),
+				cmp.Or(words.Few(others, selection.MaxListedParts), "no data")),
 				words.DidYouMean(old, slices.DeleteFunc(others, func(id string) bool { return id == old }),
 					"Name one of those parts, or another backup. To see what a backup holds: requeen backup show"))
 		}
@@ -327,12 +327,12 @@ func (p *InnerSources) invalidDestinationReason(held state.BackupData, from, to 
 	}
 	storage := n.Host.Storage
 	oldPath, newPath := realPathOf(from, storage), realPathOf(to, storage)
-	isNested := oldPath != "" && newPath != "" && (state.Within(oldPath, newPath) || state.Within(newPath, oldPath))
+	isNested := oldPath != "" && newPath != "" && (state.IsPathWithin(oldPath, newPath) || state.IsPathWithin(newPath, oldPath))
 	switch kind := state.ObservedPathKind(storage, to.Path); {
 	case (from.Node == to.Node || to.Shared) && (old == into || isNested):
 		return into + " and " + old + " are the same location, or one is inside the other", another
-	case to.Path != "" && (!applications.IsData(newPath, n.Host.Engine.DataRoot) ||
-		state.Within(n.Host.Engine.DataRoot, newPath) || kind == state.PathSpecial):
+	case to.Path != "" && (!applications.IsDataPath(newPath, n.Host.Engine.DataRoot) ||
+		state.IsPathWithin(n.Host.Engine.DataRoot, newPath) || kind == state.PathSpecial):
 		return into + " belongs to the host or to Docker", another
 	case held.File && kind == state.PathDirectory, !held.File && kind == state.PathFile:
 		return "One of " + old + " and " + into + " is a file, and the other a directory", another
@@ -345,8 +345,8 @@ func (p *InnerSources) invalidDestinationReason(held state.BackupData, from, to 
 			users = append(users, state.Application{Name: c.Name, Mounts: c.Mounts})
 		}
 	}
-	both := lists.Pointer(users, func(a *state.Application) bool {
-		return old != "" && data.Uses(a, from) && data.Uses(a, to)
+	both := lists.FindPointer(users, func(a *state.Application) bool {
+		return old != "" && data.ServiceMounts(a, from) && data.ServiceMounts(a, to)
 	})
 	if both != nil {
 		return fmt.Sprintf("%s uses both %s and %s, and this restore does not stop anything that uses %[2]s",

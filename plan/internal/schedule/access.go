@@ -39,21 +39,21 @@ func (p *Planner) addSSHAccessStep(n *cluster.Node, kind document.Kind, backup s
 	} else if len(p.Cluster.Declared.Repositories) > 0 {
 		s.Repository = p.Cluster.Declared.Repositories[0].Name
 	}
-	p.Add(n, s)
+	p.AddNodeStep(n, s)
 }
 
 func sshAccessGoal(kind document.Kind, backup string, n *cluster.Node) cluster.Goal {
 	return cluster.Goal{Value: fmt.Sprintf("%s the key of the schedule of backup %q on %s", kind, backup, n.Declared.Name)}
 }
 
-// needsSSHLogin reports whether scheduled runs of block b need an SSH login on node n. Unlike cluster.NeedsLogin, it
+// needsSSHLogin reports whether scheduled runs of block b need an SSH login on node n. Unlike cluster.NeedsScheduleKey, it
 // assigns each dump to the node that runs its service now. b may be nil.
 func (p *Planner) needsSSHLogin(b *schema.Backup, n *cluster.Node) bool {
 	if b == nil {
 		return false
 	}
 	placed := backup.BlockWithAllSources(p.Cluster.Sources, *b)
-	return cluster.NeedsLogin(&placed, n.Declared)
+	return cluster.NeedsScheduleKey(&placed, n.Declared)
 }
 
 // planSSHKeyAndLogins adds the steps that create the SSH key of the schedule of b on scheduleNode, and authorize that
@@ -93,7 +93,7 @@ func (p *Planner) describeSFTPKeyChange(b schema.Backup) string {
 func (p *Planner) planSSHLogin(n *cluster.Node, backup string, scheduleNode *cluster.Node) {
 	name, host, login := n.Declared.Name, scheduleNode.Declared.Name, n.Host.Access
 	unmet := func(reason, remedy string) {
-		p.Unmet(cluster.Unmet{
+		p.AddUnmetGoal(cluster.Unmet{
 			Code:   diag.ScheduleUnplaced,
 			About:  sshAccessGoal(document.Authorize, backup, n),
 			Node:   name,
@@ -115,7 +115,7 @@ func (p *Planner) planSSHLogin(n *cluster.Node, backup string, scheduleNode *clu
 		})
 		if route == nil && !isReported {
 			unmet(fmt.Sprintf("%s can't be checked, and scheduled runs have no SSH login on it yet.", name),
-				n.ReachRemedy())
+				n.UnreachableHostRemedy())
 		}
 		return
 	case len(n.Host.HostKeys) == 0:
@@ -123,7 +123,7 @@ func (p *Planner) planSSHLogin(n *cluster.Node, backup string, scheduleNode *clu
 			"Put the public host keys of its sshd in /etc/ssh, then: requeen apply")
 		return
 	}
-	why := cluster.LoginLack(p.Cluster.Declared.Cluster.Name, backup, &scheduleNode.Host, &n.Host)
+	why := cluster.ScheduleLoginProblem(p.Cluster.Declared.Cluster.Name, backup, &scheduleNode.Host, &n.Host)
 	isUserDeclared := n.Declared.Connection.SSH.User != "" // Otherwise each operator may log in as a different user.
 	hasOtherLogin := route != nil && (isUserDeclared && route.User != login.User || route.Port != login.Port)
 	if why == "" && hasOtherLogin {

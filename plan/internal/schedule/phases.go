@@ -42,7 +42,7 @@ func (p *Planner) AnnounceWithFirstBackups() {
 		return
 	}
 	p.Plan.FirstBackups = nil
-	for _, n := range p.Needs {
+	for _, n := range p.BackupNeeds {
 		if !n.Unmet && !p.In.NoLock && !p.leavesDataUnrestored(n.Block) {
 			p.Plan.FirstBackups = append(p.Plan.FirstBackups, n.Block.Name)
 		}
@@ -77,7 +77,7 @@ func (p *Planner) reportMissingLogins() {
 		}
 		u.Reason = fmt.Sprintf("%s has no access to repository %q: %s The %s still works, but afterwards %s.", l.Node,
 			l.Repository, words.Sentence(l.Reason), p.creationOrRecovery(), consequence)
-		p.Unmet(u)
+		p.AddUnmetGoal(u)
 	}
 }
 
@@ -94,13 +94,13 @@ func (p *Planner) ReportMissingPrerequisites() {
 			continue // The installed schedule already has the variables' values.
 		}
 		lacksURL := b.Notify != nil &&
-			(slices.ContainsFunc(b.Notify.URLs, draft.IsMissing) || draft.IsMissing(b.Notify.Heartbeat))
+			(slices.ContainsFunc(b.Notify.URLs, draft.IsSecretUnavailable) || draft.IsSecretUnavailable(b.Notify.Heartbeat))
 		unset := lists.Filter(p.In.Here.Unset, func(name string) bool {
 			return slices.Contains(b.Schedule.Environment, name) ||
 				lacksURL && slices.Contains(p.Cluster.Declared.Outside.Environment, name)
 		})
 		if len(unset) > 0 {
-			p.Unmet(cluster.Unmet{
+			p.AddUnmetGoal(cluster.Unmet{
 				Code:  diag.ScheduleUnplaced,
 				About: cluster.Goal{Value: fmt.Sprintf("schedule backup %q after the %s", b.Name, p.creationOrRecovery())},
 				Node:  b.Schedule.On,
@@ -119,7 +119,7 @@ func (p *Planner) ReportMissingPrerequisites() {
 // swarm or data only announces them.
 func (p *Planner) PlanSchedules() {
 	switch {
-	case p.Partial() || p.In.Prune:
+	case p.HasTargets() || p.In.Prune:
 	case p.defersSchedules():
 		p.announceSchedules()
 		if p.Plan.Recovery.MakesCluster() || p.Plan.Creates() {
@@ -188,11 +188,11 @@ func (p *Planner) leavesDataUnrestored(b schema.Backup) bool {
 		return false
 	}
 	if !p.Plan.Recovery.MakesCluster() {
-		return p.restores.UnfinishedFrom() != nil && !slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
+		return p.restores.UnfinishedRecoveryBackup() != nil && !slices.ContainsFunc(p.Plan.Steps, document.Step.RestoresData)
 	}
-	newest := p.finder.NewestUsable(p.finder.ProtectsApplications)
+	newest := p.finder.NewestUsable(p.finder.IsFullApplicationBackup)
 	isLeftOut := func(d state.BackupData) bool { return d.Kind != state.DataImage && !p.WantsPart(d.ID()) }
-	return newest != nil && (!p.recovery.BringsApplications || slices.ContainsFunc(newest.Backup.Data, isLeftOut))
+	return newest != nil && (!p.recovery.RestoresApplications || slices.ContainsFunc(newest.Backup.Data, isLeftOut))
 }
 
 // PlanAnnouncedSchedules adds the steps for the schedules that an earlier plan has announced, and no others.
@@ -200,7 +200,7 @@ func (p *Planner) PlanAnnouncedSchedules() {
 	for _, n := range p.Cluster.Membership.Nodes {
 		isOnNode := func(l document.LaterSchedule) bool { return l.Node == n.Declared.Name }
 		if n.Doubt != nil && slices.ContainsFunc(p.In.Schedules, isOnNode) {
-			p.Unmet(*n.Doubt)
+			p.AddUnmetGoal(*n.Doubt)
 		}
 	}
 	p.declaredSchedules()

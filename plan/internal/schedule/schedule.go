@@ -153,7 +153,7 @@ func (p *Planner) schedule(b schema.Backup) {
 	}
 	goal := cluster.Goal{Value: fmt.Sprintf("schedule backup %q on %s, %s", b.Name, n.Declared.Name, b.Schedule.Words())}
 	unplaced := func(code, reason string) {
-		p.Unmet(cluster.Unmet{Code: code, About: goal, Node: n.Declared.Name, Reason: words.Sentence(reason), Remedy: diag.Remedy(code)})
+		p.AddUnmetGoal(cluster.Unmet{Code: code, About: goal, Node: n.Declared.Name, Reason: words.Sentence(reason), Remedy: diag.Remedy(code)})
 	}
 	if n.Host.Looked != state.Present || n.Host.MachineID == "" {
 		unplaced(diag.ScheduleUnplaced, fmt.Sprintf("%s can't be checked, so it is not known whether the schedule is "+
@@ -171,17 +171,17 @@ func (p *Planner) schedule(b schema.Backup) {
 		return
 	}
 	if slices.Contains(n.Host.LacksZones, want.TimeZone) {
-		p.Unmet(cluster.Unmet{Code: diag.ScheduleUnplaced, About: goal, Node: n.Declared.Name,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.ScheduleUnplaced, About: goal, Node: n.Declared.Name,
 			Reason: fmt.Sprintf("%s does not know the time zone %s, so its systemd would not start the timer.", n.Declared.Name, want.TimeZone),
 			Remedy: "Write the zone as region and city, such as \"America/New_York\". Or install the missing names on that host: Debian and Ubuntu have them in the package tzdata-legacy."})
 		return
 	}
 	if p.hosts.LacksHelper(n) {
-		p.Unmet(p.hosts.HelperUnmet(goal, n))
+		p.AddUnmetGoal(p.hosts.MissingHelperGoal(goal, n))
 		return
 	}
 	if lack := p.Cluster.Observed.Restic.LackOn(&n.Host); b.Incremental && !n.Host.Restic.IsUsable() && lack.Exists() {
-		p.Unmet(cluster.Unmet{Code: diag.ResticMissing, About: goal, Node: n.Declared.Name, Remedy: state.InstallRestic(n.Declared.Name),
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.ResticMissing, About: goal, Node: n.Declared.Name, Remedy: state.InstallResticRemedy(n.Declared.Name),
 			Reason: fmt.Sprintf("Scheduled runs need restic on %s, and this machine has none that could be copied there.", n.Declared.Name)})
 		return
 	}
@@ -189,7 +189,7 @@ func (p *Planner) schedule(b schema.Backup) {
 		if r := p.Cluster.Declared.Repository(name); name != b.Repository && r != nil && !r.SignKeySet() {
 			continue // it gets copies as they were signed
 		}
-		if why := p.CannotSign(name); why != "" {
+		if why := p.SigningProblem(name); why != "" {
 			unplaced(diag.NoSignKey, fmt.Sprintf("Scheduled backups must be signed, but the private key of repository %q can't be put on %s: %s", name, n.Declared.Name, why))
 			return
 		}
@@ -253,7 +253,7 @@ func goesAlong(s document.Schedule) string {
 func (p *Planner) addScheduleStep(n *cluster.Node, s document.Step) {
 	why := p.foreignSchedule(n.Host.Schedule(p.Cluster.Declared.Cluster.Name, s.Schedule.Backup))
 	if why == "" {
-		p.Add(n, s)
+		p.AddNodeStep(n, s)
 		return
 	}
 	verb := "replaces"
@@ -261,7 +261,7 @@ func (p *Planner) addScheduleStep(n *cluster.Node, s document.Step) {
 		verb = "removes"
 	}
 	s.Risk = document.Destructive
-	p.Hazard(diag.ScheduleForeign, p.Add(n, s), n.Declared.Name, "The schedule of backup %q on %s %s. This plan %s that schedule", s.Schedule.Backup, n.Declared.Name, why, verb)
+	p.AddHazard(diag.ScheduleForeign, p.AddNodeStep(n, s), n.Declared.Name, "The schedule of backup %q on %s %s. This plan %s that schedule", s.Schedule.Backup, n.Declared.Name, why, verb)
 }
 
 // foreignSchedule says why an installed schedule may be another configuration's, or returns "". have may be nil.
@@ -312,6 +312,6 @@ func (p *Planner) scheduleWaits(goal cluster.Goal, backup string, n *cluster.Nod
 	default:
 		return false
 	}
-	p.Unmet(u)
+	p.AddUnmetGoal(u)
 	return true
 }

@@ -19,8 +19,8 @@ type Known struct {
 	unlistedPatterns map[string]bool
 }
 
-// KnownIn collects the part names in a cluster's backups, interrupted restores and live workloads.
-func KnownIn(c *cluster.Cluster) Known {
+// CollectKnownParts collects the part names in a cluster's backups, interrupted restores and live workloads.
+func CollectKnownParts(c *cluster.Cluster) Known {
 	k := Known{parts: map[string]bool{PartSwarm: true}, unlistedPatterns: map[string]bool{}}
 	for _, r := range c.Observed.Repositories {
 		for i := range r.Backups {
@@ -48,13 +48,13 @@ func (k Known) Parts() []string { return slices.Sorted(maps.Keys(k.parts)) }
 func (k Known) Has(pattern string) bool {
 	_, name, _ := strings.Cut(pattern, ".")
 	return name == "*" || slices.ContainsFunc(k.Parts(), func(part string) bool {
-		return state.NamedBy([]string{StoredName(pattern)}, StoredName(part))
+		return state.AnyPatternMatches([]string{StoredName(pattern)}, StoredName(part))
 	})
 }
 
 // MayHave reports whether a pattern may name a part that exists without being listed, such as a path in a directory.
 func (k Known) MayHave(pattern string) bool {
-	return state.NamedBy(slices.Collect(maps.Keys(k.unlistedPatterns)), StoredName(pattern))
+	return state.AnyPatternMatches(slices.Collect(maps.Keys(k.unlistedPatterns)), StoredName(pattern))
 }
 
 func (k Known) add(parts ...string) {
@@ -67,7 +67,7 @@ func (k Known) addBackup(b *state.Backup) {
 	k.add(PartsOf(b)...)
 	for _, d := range b.Data {
 		if d.Dump != nil {
-			k.add(state.DatabasePart + "." + d.Dump.Service)
+			k.add(state.DatabaseIDKind + "." + d.Dump.Service)
 		}
 		if d.Kind == state.DataDirectory && d.Found {
 			d.Path = d.Subject()
@@ -123,10 +123,10 @@ func (k Known) addObjects(opened state.Parts) {
 		k.add(AttachmentParts(a)...)
 	}
 	for _, used := range opened.HeldUses {
-		k.add(state.ApplicationParts(used)...)
+		k.add(state.ApplicationIDs(used)...)
 	}
 	for _, used := range opened.LiveUses {
-		k.add(state.ApplicationParts(used)...)
+		k.add(state.ApplicationIDs(used)...)
 	}
 }
 
@@ -138,7 +138,7 @@ func (k Known) addLiveParts(c *cluster.Cluster) {
 	for _, s := range c.Sources.Inventory().Sources {
 		k.add(s.ID())
 	}
-	k.addDatabases(c.Sources.Inventory().Homeless)
+	k.addDatabases(c.Sources.Inventory().DatabasesWithoutVolume)
 	for _, name := range c.Sources.ApplicationNames() {
 		k.add(ApplicationPrefix + name)
 	}
@@ -163,7 +163,7 @@ func (k Known) addLiveParts(c *cluster.Cluster) {
 
 func (k Known) addDatabases(list []state.Database) {
 	for _, db := range list {
-		k.add(state.DatabasePart + "." + db.Name)
+		k.add(state.DatabaseIDKind + "." + db.Name)
 	}
 }
 
@@ -224,6 +224,6 @@ func ApplicableExcludes(exclude []string, objects []state.Spec, attachments []st
 	k := Known{parts: map[string]bool{}, unlistedPatterns: map[string]bool{}}
 	k.addObjects(state.Parts{Held: objects, HeldAttachments: attachments})
 	return slices.DeleteFunc(slices.Clone(exclude), func(pattern string) bool {
-		return IsObject(pattern) && !IsApplication(pattern) && !k.Has(pattern)
+		return SelectsSwarmObjects(pattern) && !IsApplication(pattern) && !k.Has(pattern)
 	})
 }

@@ -17,7 +17,7 @@ func PathsInside(parts []string, dir, node string) (paths []string) {
 	for _, part := range parts {
 		name, isPath := strings.CutPrefix(part, state.DataDirectory+".")
 		_, on, _ := strings.Cut(name, "@")
-		name = state.SourceSubject(name)
+		name = state.SourceVolumeOrPath(name)
 		if !isPath || dir == "" {
 			continue
 		}
@@ -28,8 +28,8 @@ func PathsInside(parts []string, dir, node string) (paths []string) {
 	return paths
 }
 
-// MostParts is the maximum number of a backup's parts that a message lists.
-const MostParts = 20
+// MaxListedParts is the maximum number of a backup's parts that a message lists.
+const MaxListedParts = 20
 
 // PartsOf returns the names that -only accepts for the swarm, sources, databases and containers in a backup's manifest.
 func PartsOf(b *state.Backup) []string {
@@ -37,7 +37,7 @@ func PartsOf(b *state.Backup) []string {
 	for _, d := range b.Data {
 		parts = append(parts, d.ID())
 		for _, db := range d.Databases {
-			parts = lists.AppendNew(parts, state.DatabasePart+"."+db.Name)
+			parts = lists.AppendNew(parts, state.DatabaseIDKind+"."+db.Name)
 		}
 	}
 	for _, c := range b.Containers {
@@ -46,8 +46,8 @@ func PartsOf(b *state.Backup) []string {
 	return parts
 }
 
-// Holds reports whether a backup lists a source or container whose ID satisfies wanted.
-func Holds(b *state.Backup, wanted func(id string) bool) bool {
+// BackupHasMatchingPart reports whether a backup lists a source or container whose ID satisfies wanted.
+func BackupHasMatchingPart(b *state.Backup, wanted func(id string) bool) bool {
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return wanted(d.ID()) }) ||
 		slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return wanted(c.ID()) })
 }
@@ -55,8 +55,8 @@ func Holds(b *state.Backup, wanted func(id string) bool) bool {
 // PartSwarm names the swarm itself among the parts of a backup.
 const PartSwarm = "swarm"
 
-// Flags formats a command-line flag with its values separated by commas, and with a leading space.
-func Flags(name string, values []string) string {
+// FormatListFlag formats a command-line flag with its values separated by commas, and with a leading space.
+func FormatListFlag(name string, values []string) string {
 	return " -" + name + "=" + strings.Join(values, ",")
 }
 
@@ -68,7 +68,7 @@ func IsStack(part string) bool { return strings.HasPrefix(part, "stack.") }
 func HasPanelPath(b *state.Backup, part string) bool {
 	return slices.ContainsFunc(b.TaskImages, func(i state.TaskImage) bool {
 		stack, _, _ := strings.Cut(i.Service, "_")
-		return slices.Contains(slices.Concat(panels.PathsOf(i.Service), panels.PathsOf(stack)),
+		return slices.Contains(slices.Concat(panels.ApplicationPaths(i.Service), panels.ApplicationPaths(stack)),
 			strings.TrimPrefix(part, state.DataDirectory+"."))
 	})
 }
@@ -83,9 +83,9 @@ const PartMissing = "missing"
 // ObjectKinds lists the kinds of swarm objects that can be restored individually, in dependency order.
 var ObjectKinds = []string{"network", "config", "secret", "service"}
 
-// IsObject reports whether a part selects individual objects of the swarm, as secret.NAME, stack.NAME, application.NAME
+// SelectsSwarmObjects reports whether a part selects individual objects of the swarm, as secret.NAME, stack.NAME, application.NAME
 // and "missing" do.
-func IsObject(part string) bool {
+func SelectsSwarmObjects(part string) bool {
 	if part == PartMissing {
 		return true
 	}
@@ -93,16 +93,16 @@ func IsObject(part string) bool {
 	return hasName && (kind == "stack" || IsApplication(part) || slices.Contains(ObjectKinds, kind))
 }
 
-// Renamed splits a part such as secret.old=new into the pattern and the new name. The new name is "" if the part has
+// SplitRename splits a part such as secret.old=new into the pattern and the new name. The new name is "" if the part has
 // none.
-func Renamed(part string) (pattern, as string) {
+func SplitRename(part string) (pattern, as string) {
 	pattern, as, _ = strings.Cut(part, "=")
 	return pattern, as
 }
 
 // MatchesObject reports whether a pattern matches an object by the object's own name, its stack or its application.
 func MatchesObject(pattern string, s state.Spec) bool {
-	return slices.ContainsFunc(ObjectParts(s), func(part string) bool { return state.NamedBy([]string{pattern}, part) })
+	return slices.ContainsFunc(ObjectParts(s), func(part string) bool { return state.AnyPatternMatches([]string{pattern}, part) })
 }
 
 // IsObjectExcluded reports whether any pattern in exclude matches an object.
@@ -134,7 +134,7 @@ func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]str
 // NewName returns the name that an OLD=NEW part in only gives to an object, or "" if the object keeps its name.
 func NewName(only []string, s state.Spec) string {
 	for _, part := range only {
-		if pattern, as := Renamed(part); as != "" && MatchesObject(pattern, s) {
+		if pattern, as := SplitRename(part); as != "" && MatchesObject(pattern, s) {
 			return as
 		}
 	}
@@ -145,9 +145,9 @@ func NewName(only []string, s state.Spec) string {
 // match no object.
 func RequestedObjects(only, exclude []string, parts *state.Parts) (list []state.Spec, unmatched []string) {
 	for _, part := range only {
-		pattern, _ := Renamed(part)
+		pattern, _ := SplitRename(part)
 		// An application may consist of containers only, and have no objects.
-		found := !IsObject(part) || pattern == PartMissing || IsApplication(part)
+		found := !SelectsSwarmObjects(part) || pattern == PartMissing || IsApplication(part)
 		for _, s := range parts.Held {
 			if !slices.Contains(ObjectKinds, s.Kind) {
 				continue
@@ -191,7 +191,7 @@ func LiveCounterpart(live []state.Spec, s state.Spec, name string) *state.Spec {
 
 // StoredName returns the name that a part has in a backup, which is the part without any =NEW suffix.
 func StoredName(part string) string {
-	old, _ := Renamed(part)
+	old, _ := SplitRename(part)
 	return old
 }
 
@@ -219,8 +219,8 @@ func ApplicationNameOf(s state.Spec) string {
 // IsService reports whether an object is a service.
 func IsService(s state.Spec) bool { return s.Kind == "service" }
 
-// MostApplications is the maximum number of application names that a message lists.
-const MostApplications = 50
+// MaxListedApplications is the maximum number of application names that a message lists.
+const MaxListedApplications = 50
 
 // LiveContainer is an existing standalone container, which is not a swarm task, together with its node.
 type LiveContainer struct {

@@ -15,13 +15,13 @@ import (
 	"github.com/requeen/requeen/plan/internal/newhost"
 )
 
-// ReportUnfitForCreation adds an unmet goal for everything that prevents -create from making a new swarm. Most
+// ReportObstaclesToCreation adds an unmet goal for everything that prevents -create from making a new swarm. Most
 // importantly, there must be no sign that the cluster has ever had a swarm.
-func (p *Planner) ReportUnfitForCreation() {
+func (p *Planner) ReportObstaclesToCreation() {
 	report := func(node string, u *cluster.Unmet) {
 		if u != nil {
 			u.About, u.Node = cluster.Goal{Value: "create the swarm"}, node
-			p.Unmet(*u)
+			p.AddUnmetGoal(*u)
 		}
 	}
 	if swarm := p.Cluster.Observed.Swarm; swarm != nil {
@@ -41,17 +41,17 @@ func (p *Planner) ReportUnfitForCreation() {
 		}
 	}
 	for _, n := range slices.Concat(p.Cluster.Membership.Managers(), p.Cluster.Membership.Workers()) {
-		report(n.Declared.Name, cmp.Or(checkHostIsEmpty(n), hosts.Unjoinable(p.Cluster.Membership, n)))
+		report(n.Declared.Name, cmp.Or(checkHostIsEmpty(n), hosts.CheckJoinable(p.Cluster.Membership, n)))
 	}
 	declared, first := p.Cluster.Declared.Cluster, p.Cluster.Membership.Managers()[0]
-	if d := newhost.AmbiguousAddress(declared, &first.Host); d != nil {
+	if d := newhost.CheckAddressIsUnambiguous(declared, &first.Host); d != nil {
 		report(first.Declared.Name, &cluster.Unmet{Code: diag.HostUnfit, Reason: d.Reason, Remedy: d.Remedy})
 	}
 	if declared.ID != "" {
 		report("", creationRefusal("cluster.id names the swarm "+declared.ID+", and a new swarm gets another ID.",
 			"Remove id from the cluster block, then plan again."))
 	}
-	if to, lacking := p.hosts.KeyTo(); declared.Autolock != nil && *declared.Autolock && to == nil {
+	if to, lacking := p.hosts.UnlockKeyDestination(); declared.Autolock != nil && *declared.Autolock && to == nil {
 		report("", creationRefusal(
 			"Auto-lock is declared, but the new unlock key would not be saved anywhere, because "+lacking+".",
 			"Add recovery { unlock_key_to } with a command, or with a file if a repository has recipients. Then plan again."))

@@ -21,17 +21,17 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Forecast simulates the plan's steps, and records in the plan what they do to each service and container. It does
+// AddForecast simulates the plan's steps, and records in the plan what they do to each service and container. It does
 // nothing for a stage of a move, or for a recovery that creates a new cluster, which makes its own forecast.
-func (p *Planner) Forecast() {
+func (p *Planner) AddForecast() {
 	isStage := p.Plan.Move != nil && p.Plan.Move.Stage != ""
 	if isStage || p.Plan.Recovery.MakesCluster() || len(p.Plan.Steps) == 0 && !p.hasComparedShape {
 		return
 	}
-	p.World = forecast.Observed(p.Cluster).Follow(p.Plan.Steps)
-	p.serviceForecasts = p.World.Results()
-	changesNodes := p.Shapes() || p.Plan.Recovery != nil || p.IsRefused()
-	list := slices.Concat(p.restraints.refusedForecasts, p.World.Containers())
+	p.ForecastWorld = forecast.NewObservedWorld(p.Cluster).SimulateSteps(p.Plan.Steps)
+	p.serviceForecasts = p.ForecastWorld.Results()
+	changesNodes := p.ChangesClusterShape() || p.Plan.Recovery != nil || p.RefusesNodeChanges()
+	list := slices.Concat(p.restraints.refusedForecasts, p.ForecastWorld.ContainerForecasts())
 	for _, r := range p.serviceForecasts {
 		isRefused := slices.ContainsFunc(p.restraints.refusedForecasts, func(f document.Forecast) bool {
 			return f.Name == r.Name
@@ -40,7 +40,7 @@ func (p *Planner) Forecast() {
 		isDormant := r.Outcome == document.NoNode && r.Service.Mode == state.ModeGlobal && len(r.Before)+len(r.Data) == 0
 		switch {
 		case isRefused:
-		case r.Outcome != "" && (r.IsChanged || changesNodes && !isDormant),
+		case r.Outcome != "" && (r.IsCausedByChanges || changesNodes && !isDormant),
 			r.Outcome == document.WithoutData && p.isResponsibleForPlacement():
 			r.Remedy = cmp.Or(r.Remedy, p.downServiceRemedy(r))
 			list = append(list, r.Forecast)
@@ -48,7 +48,7 @@ func (p *Planner) Forecast() {
 		case changesNodes:
 			p.Plan.Untouched++
 		}
-		if (r.Outcome.IsTrouble() || r.IsLeftBehind) && p.isResponsibleForPlacement() && p.mayStartWithoutData(r) {
+		if (r.Outcome.IsTrouble() || r.LeavesDataBehind) && p.isResponsibleForPlacement() && p.mayStartWithoutData(r) {
 			p.Plan.GivenUp = append(p.Plan.GivenUp, r.Data...)
 		}
 		if p.isResponsibleForPlacement() && !isRefused {
@@ -56,13 +56,13 @@ func (p *Planner) Forecast() {
 			p.reportServiceWithoutData(r)
 		}
 	}
-	p.Plan.Applications = forecast.Sorted(list)
+	p.Plan.Applications = forecast.SortByOutcome(list)
 }
 
 // raiseStepRisk raises the risk of the step that causes a service's problem. If the step makes the service lose data or
 // writes, it becomes destructive and needs an approval.
 func (p *Planner) raiseStepRisk(r forecast.Result) {
-	if !r.IsChanged || !r.Outcome.IsTrouble() && !r.LosesWrites || r.Step == 0 {
+	if !r.IsCausedByChanges || !r.Outcome.IsTrouble() && !r.LosesWrites || r.Step == 0 {
 		return
 	}
 	step := &p.Plan.Steps[r.Step-1]
@@ -86,14 +86,14 @@ func (p *Planner) raiseStepRisk(r forecast.Result) {
 // returns "" if there is nothing to add to the service's forecast.
 func (p *Planner) downServiceRemedy(r forecast.Result) string {
 	switch {
-	case r.Outcome != document.Waits && r.Outcome != document.NoNode || len(r.Homes) == 0:
+	case r.Outcome != document.Waits && r.Outcome != document.NoNode || len(r.HomeNodes) == 0:
 		return ""
-	case r.Homes[0].IsLost():
+	case r.HomeNodes[0].IsLost():
 		return p.lostDataRemedy(r)
-	case r.Outcome == document.Waits && canMoveWithTakes(r) && !slices.Contains(p.restraints.postponedNodes, r.Homes[0].Name):
+	case r.Outcome == document.Waits && canMoveWithTakes(r) && !slices.Contains(p.restraints.postponedNodes, r.HomeNodes[0].Name):
 		text := fmt.Sprintf("To move it with its data instead, write takes = [%s] into another node's block.",
-			strings.Join(words.Quoted(r.Takes()), ", "))
-		if r.Tie != "" {
+			strings.Join(words.Quoted(r.NamesForTakes()), ", "))
+		if r.TiedTo != "" {
 			text += " Redeploying the service removes requeen's placement constraint, " +
 				"and the service then starts without its data."
 		}
@@ -104,11 +104,11 @@ func (p *Planner) downServiceRemedy(r forecast.Result) string {
 
 // lostDataRemedy returns the remedy for a service whose data was on a lost node.
 func (p *Planner) lostDataRemedy(r forecast.Result) string {
-	home := r.Homes[0]
-	heir := p.World.Successor(home)
-	startsElsewhere := len(r.Strays) > 0 &&
-		!slices.ContainsFunc(r.Strays, func(n *forecast.Node) bool { return n.Declared == heir })
-	switch pins := placement.Pins(r.Service.Constraints); {
+	home := r.HomeNodes[0]
+	heir := p.ForecastWorld.Successor(home)
+	startsElsewhere := len(r.NodesWithoutData) > 0 &&
+		!slices.ContainsFunc(r.NodesWithoutData, func(n *forecast.Node) bool { return n.Declared == heir })
+	switch pins := placement.SingleNodeConstraints(r.Service.Constraints); {
 	case heir == nil && home.Declared != nil:
 		return "Bring " + home.Name + " back. " + state.LostHostAdvice(home.Declared.Declared.Name)
 	case heir == nil:
@@ -116,9 +116,9 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 			"write replaces = [%[1]q] into the block of the node that takes its place.", home.Name)
 	case startsElsewhere && len(pins) > 0: // A restore on the successor would not reach the service.
 		return "To constrain it to the node with its data, on a manager: " +
-			health.TieCommand(p.Cluster.Observed, r.Service, &home.SwarmNode)
-	case r.Outcome == document.NoNode && heir.Entry != nil && len(placement.Unfulfilled(heir.Entry, pins)) > 0:
-		return health.Repin(p.Cluster.Observed, r.Name, placement.Unfulfilled(heir.Entry, pins), heir.Entry)
+			health.PinToNodeCommand(p.Cluster.Observed, r.Service, &home.SwarmNode)
+	case r.Outcome == document.NoNode && heir.Entry != nil && len(placement.UnsatisfiedConstraints(heir.Entry, pins)) > 0:
+		return health.ReplaceNodeConstraintRemedy(p.Cluster.Observed, r.Name, placement.UnsatisfiedConstraints(heir.Entry, pins), heir.Entry)
 	case r.Outcome == document.NoNode:
 		text := fmt.Sprintf("Give %s, which takes the place of %s, the labels and the role that the service needs. ",
 			heir.Declared.Name, home.Name)
@@ -127,7 +127,7 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 		return "To start it empty: " + excludeDataCommand(r)
 	}
 	return fmt.Sprintf("To restore the data on %s: requeen apply -restore=%s -only=%s",
-		heir.Declared.Name, r.Backup, words.Argument(strings.Join(r.Copies, ",")))
+		heir.Declared.Name, r.Backup, words.Argument(strings.Join(r.SourceIDsInBackup, ",")))
 }
 
 // excludeDataCommand returns the "requeen plan -exclude" command that lets the given services start without their data.
@@ -146,13 +146,13 @@ func (p *Planner) reportServiceStaysDown(r forecast.Result) {
 	if r.Outcome != document.Waits && r.Outcome != document.NoNode {
 		return
 	}
-	isAsDeclared := p.isUnavailableOnPurpose(r.Keeper)
-	hasHeir := len(r.Homes) > 0 && r.Homes[0].IsLost() && p.World.Successor(r.Homes[0]) != nil
+	isAsDeclared := p.isUnavailableOnPurpose(r.NodeWithAllData)
+	hasHeir := len(r.HomeNodes) > 0 && r.HomeNodes[0].IsLost() && p.ForecastWorld.Successor(r.HomeNodes[0]) != nil
 	isExplained := slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool {
 		return u.Fails && u.About.Aspect == cluster.InSwarm
 	})
-	fails := hasHeir || r.IsOrphaned() && p.Shapes()
-	if isAsDeclared || r.Tie == "" && !fails || isExplained {
+	fails := hasHeir || r.IsLostNodeUnreplaced() && p.ChangesClusterShape()
+	if isAsDeclared || r.TiedTo == "" && !fails || isExplained {
 		return
 	}
 	u := cluster.Unmet{
@@ -162,15 +162,15 @@ func (p *Planner) reportServiceStaysDown(r forecast.Result) {
 		Remedy: p.downServiceRemedy(r),
 		Fails:  fails,
 	}
-	if r.Keeper != nil && !r.Keeper.Down() {
+	if r.NodeWithAllData != nil && !r.NodeWithAllData.Down() {
 		u.Remedy = fmt.Sprintf("Make %s active again. On a manager: docker node update --availability active %s",
-			r.Keeper.Name, p.Cluster.Membership.NodeArgument(&r.Keeper.SwarmNode))
-		if r.Keeper.Declared != nil {
-			u.Remedy = health.Activation(r.Keeper.Name)
+			r.NodeWithAllData.Name, p.Cluster.Membership.NodeArgument(&r.NodeWithAllData.SwarmNode))
+		if r.NodeWithAllData.Declared != nil {
+			u.Remedy = health.ActivateNodeRemedy(r.NodeWithAllData.Name)
 		}
 	}
 	u.Remedy = cmp.Or(u.Remedy, diag.Remedy(diag.ServiceWaits))
-	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.Differs), u.Worded())
+	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.RemainingDifferences), u.Worded())
 }
 
 // isUnavailableOnPurpose reports whether a service may wait for node n without that being a problem: the node's changes
@@ -188,8 +188,8 @@ func (p *Planner) isUnavailableOnPurpose(n *forecast.Node) bool {
 // reportServiceWithoutData adds an unmet goal for a service that already runs without its data, and still does after
 // the plan.
 func (p *Planner) reportServiceWithoutData(r forecast.Result) {
-	if r.Outcome != document.WithoutData || r.IsChanged || p.mayStartWithoutData(r) ||
-		p.Finding(r.Name).State != health.WithoutData {
+	if r.Outcome != document.WithoutData || r.IsCausedByChanges || p.mayStartWithoutData(r) ||
+		p.ServiceHealth(r.Name).State != health.WithoutData {
 		return
 	}
 	u := cluster.Unmet{
@@ -199,7 +199,7 @@ func (p *Planner) reportServiceWithoutData(r forecast.Result) {
 		Remedy: r.Remedy,
 		Fails:  true,
 	}
-	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.Differs), u.Worded())
+	p.Plan.Unmet = slices.Insert(p.Plan.Unmet, len(p.Plan.Unmet)-len(p.RemainingDifferences), u.Worded())
 }
 
 // Restraints holds the precautions that keep node changes from separating a service from its data. plan.Build derives
@@ -224,12 +224,12 @@ type constraintChange struct {
 	reason string
 }
 
-// Restrain returns the current restraints, plus any further ones that the plan's forecast shows to be needed. isNew is
+// NextRestraints returns the current restraints, plus any further ones that the plan's forecast shows to be needed. isNew is
 // true if there are further ones, in which case the plan has to be made again.
-func (p *Planner) Restrain() (next Restraints, isNew bool) {
+func (p *Planner) NextRestraints() (next Restraints, isNew bool) {
 	next = Restraints{tiesByService: maps.Clone(p.restraints.tiesByService),
 		postponedNodes: slices.Clone(p.restraints.postponedNodes)}
-	if !p.isResponsibleForPlacement() || p.World == nil || p.nodeChangeBlocker().Reason != "" {
+	if !p.isResponsibleForPlacement() || p.ForecastWorld == nil || p.nodeChangeBlocker().Reason != "" {
 		return next, false
 	}
 	if next.tiesByService == nil {
@@ -237,34 +237,34 @@ func (p *Planner) Restrain() (next Restraints, isNew bool) {
 	}
 	var refused []forecast.Result
 	awaitsReplaces := func(r forecast.Result) bool {
-		return r.IsOrphaned() && !p.mayStartWithoutData(r) && p.findJoiningSuccessor(r) != nil
+		return r.IsLostNodeUnreplaced() && !p.mayStartWithoutData(r) && p.findJoiningSuccessor(r) != nil
 	}
 	for _, r := range p.serviceForecasts {
 		_, wasTried := p.restraints.tiesByService[r.Name]
-		canBeTied := !wasTried && r.Keeper != nil && !r.Keeper.Down() &&
+		canBeTied := !wasTried && r.NodeWithAllData != nil && !r.NodeWithAllData.Down() &&
 			!r.Service.NoPlacement && !r.Service.IsHalfUpdated()
-		isParted := r.Outcome == document.WithoutData && r.IsChanged
-		mayStrayLater := r.Outcome == document.Waits && r.IsChanged && r.FitsElsewhere()
+		isParted := r.Outcome == document.WithoutData && r.IsCausedByChanges
+		mayStrayLater := r.Outcome == document.Waits && r.IsCausedByChanges && r.FitsElsewhere()
 		switch {
-		case !r.Outcome.IsTrouble() && !r.IsLeftBehind || p.isManagedByAnotherRun(r):
+		case !r.Outcome.IsTrouble() && !r.LeavesDataBehind || p.isManagedByAnotherRun(r):
 		case p.mayStartWithoutData(r):
-			if r.Tie != "" && !wasTried {
+			if r.TiedTo != "" && !wasTried {
 				next.tiesByService[r.Name] = constraintChange{
 					reason: fmt.Sprintf("Lets %s start on any node that its own constraints allow.", r.Name),
 				}
 			}
-		case r.IsChanged && p.hasDeclaredMove(r):
-			next.postponedNodes = lists.AppendNew(next.postponedNodes, r.Homes[0].Name)
-		case canBeTied && (isParted || mayStrayLater || r.Tie != "" && !r.Tie.Is(&r.Keeper.SwarmNode)):
-			next.tiesByService[r.Name] = constraintChange{r.Keeper.Home(), fmt.Sprintf(
+		case r.IsCausedByChanges && p.hasDeclaredMove(r):
+			next.postponedNodes = lists.AppendNew(next.postponedNodes, r.HomeNodes[0].Name)
+		case canBeTied && (isParted || mayStrayLater || r.TiedTo != "" && !r.TiedTo.Is(&r.NodeWithAllData.SwarmNode)):
+			next.tiesByService[r.Name] = constraintChange{r.NodeWithAllData.Home(), fmt.Sprintf(
 				"Constrains %s to %s, so that it can't start on a node without %s. "+
 					"The constraint is removed once the service runs there again.",
-				r.Name, r.Keeper.Name, words.Some(r.Data))}
-		case isParted && !r.IsGivenUp(), r.IsLeftBehind, awaitsReplaces(r):
+				r.Name, r.NodeWithAllData.Name, words.Some(r.Data))}
+		case isParted && !r.IsDataUnrecoverable(), r.LeavesDataBehind, awaitsReplaces(r):
 			refused = append(refused, r)
 		}
 	}
-	refused = append(refused, lists.Filter(p.World.LostContainers(), awaitsReplaces)...)
+	refused = append(refused, lists.Filter(p.ForecastWorld.LostContainers(), awaitsReplaces)...)
 	if len(next.postponedNodes) > len(p.restraints.postponedNodes) {
 		// The other restraints may be needed only for the changes that are now postponed.
 		return Restraints{postponedNodes: next.postponedNodes}, true
@@ -282,14 +282,14 @@ func (p *Planner) Restrain() (next Restraints, isNew bool) {
 // isResponsibleForPlacement reports whether the plan is responsible for where the services run. A plan that is limited
 // by -target is responsible only if it changes a node, or refuses to.
 func (p *Planner) isResponsibleForPlacement() bool {
-	return p.hasComparedShape && (!p.Partial() || p.Shapes() || p.IsRefused())
+	return p.hasComparedShape && (!p.HasTargets() || p.ChangesClusterShape() || p.RefusesNodeChanges())
 }
 
 // isManagedByAnotherRun reports whether the plan leaves a service alone, and another active run or an interrupted
 // restore decides where it starts.
 func (p *Planner) isManagedByAnotherRun(r forecast.Result) bool {
 	s := p.Cluster.Observed.Swarm.Service(r.Name)
-	if r.IsChanged {
+	if r.IsCausedByChanges {
 		return false
 	}
 	if cluster.ActiveLock(p.Cluster.Observed) != nil {
@@ -304,38 +304,38 @@ func (p *Planner) mayStartWithoutData(r forecast.Result) bool {
 	if len(r.Data) == 0 {
 		return !r.HasData
 	}
-	return p.excludesAll(r.Data, r.Homes[0].Name) || len(r.Copies) > 0 && p.excludesAll(r.Copies, r.Homes[0].Name)
+	return p.excludesAll(r.Data, r.HomeNodes[0].Name) || len(r.SourceIDsInBackup) > 0 && p.excludesAll(r.SourceIDsInBackup, r.HomeNodes[0].Name)
 }
 
 // excludesAll reports whether -exclude names each of the source IDs, either alone or with the node as its suffix.
 func (p *Planner) excludesAll(ids []string, node string) bool {
 	return !slices.ContainsFunc(ids, func(id string) bool {
-		return !state.NamedBy(p.In.Exclude, id) && !state.NamedBy(p.In.Exclude, id+"@"+node)
+		return !state.AnyPatternMatches(p.In.Exclude, id) && !state.AnyPatternMatches(p.In.Exclude, id+"@"+node)
 	})
 }
 
 // hasDeclaredMove reports whether another node's takes attribute declares a move of the service and its data. It
 // returns false if the changes of the node with the data are already postponed.
 func (p *Planner) hasDeclaredMove(r forecast.Result) bool {
-	if !canMoveWithTakes(r) || r.Homes[0].Declared == nil || slices.Contains(p.restraints.postponedNodes, r.Homes[0].Name) {
+	if !canMoveWithTakes(r) || r.HomeNodes[0].Declared == nil || slices.Contains(p.restraints.postponedNodes, r.HomeNodes[0].Name) {
 		return false
 	}
 	return slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
 		takes := slices.Contains(n.Declared.Takes, r.Name) || slices.Contains(n.Declared.Takes, r.Application)
-		return takes && n != r.Homes[0].Declared && (n.Entry == nil || !n.Entry.Down())
+		return takes && n != r.HomeNodes[0].Declared && (n.Entry == nil || !n.Entry.Down())
 	})
 }
 
 // canMoveWithTakes reports whether the takes attribute can move a service. It can if the service is replicated, and its
 // tasks and all its data are on one node that is not lost.
 func canMoveWithTakes(r forecast.Result) bool {
-	isOnOneNode := len(r.Homes) == 1 && !slices.ContainsFunc(r.Before, func(name string) bool { return name != r.Homes[0].Name })
-	return r.Service.Mode == state.ModeReplicated && isOnOneNode && !r.Homes[0].IsLost()
+	isOnOneNode := len(r.HomeNodes) == 1 && !slices.ContainsFunc(r.Before, func(name string) bool { return name != r.HomeNodes[0].Name })
+	return r.Service.Mode == state.ModeReplicated && isOnOneNode && !r.HomeNodes[0].IsLost()
 }
 
-// WithPostponed returns a configuration in which the postponed nodes keep their observed role, availability, address
+// ConfigWithoutPostponedChanges returns a configuration in which the postponed nodes keep their observed role, availability, address
 // and labels. Newly declared labels are still added at once, because data may also move to those nodes.
-func (r Restraints) WithPostponed(cfg *schema.Config, st *state.State) *schema.Config {
+func (r Restraints) ConfigWithoutPostponedChanges(cfg *schema.Config, st *state.State) *schema.Config {
 	if len(r.postponedNodes) == 0 {
 		return cfg
 	}
@@ -354,9 +354,9 @@ func (r Restraints) WithPostponed(cfg *schema.Config, st *state.State) *schema.C
 	return &next
 }
 
-// AnnouncePostponed adds a note to the plan that names the nodes whose changes wait for the cut-over. If the plan has
+// AnnouncePostponedNodes adds a note to the plan that names the nodes whose changes wait for the cut-over. If the plan has
 // no move, the note becomes an unmet goal.
-func (p *Planner) AnnouncePostponed() {
+func (p *Planner) AnnouncePostponedNodes() {
 	if len(p.restraints.postponedNodes) == 0 {
 		return
 	}
@@ -366,7 +366,7 @@ func (p *Planner) AnnouncePostponed() {
 		m.Ahead = text + " " + m.Ahead
 		return
 	}
-	p.Unmet(dataSeparationRefusal("change "+words.Some(p.restraints.postponedNodes), text,
+	p.AddUnmetGoal(dataSeparationRefusal("change "+words.Some(p.restraints.postponedNodes), text,
 		"To move the data: requeen apply -cut-over"))
 }
 
@@ -389,20 +389,20 @@ func (s *changePlanner) addConstraintSteps() {
 // removes the placement constraints that requeen has added to them.
 func (s *changePlanner) addServiceWaitStep() {
 	via := s.throughAtEnd()
-	if via == nil || !s.Shapes() {
+	if via == nil || !s.ChangesClusterShape() {
 		return
 	}
 	var names []string
-	for _, r := range forecast.Observed(s.Cluster).Follow(s.Plan.Steps).Changes() {
+	for _, r := range forecast.NewObservedWorld(s.Cluster).SimulateSteps(s.Plan.Steps).AffectedServices() {
 		isByShape := r.Step > 0 && s.Plan.Steps[r.Step-1].Shapes() && s.Plan.Steps[r.Step-1].Kind != document.Rebalance
 		keepsRunning := r.Service.Mode == state.ModeGlobal &&
 			slices.ContainsFunc(r.Before, func(name string) bool { return slices.Contains(r.After, name) })
 		isAwaited := slices.ContainsFunc(s.Plan.Steps, func(step document.Step) bool {
 			return step.Await != nil && slices.Contains(step.Await.Services, r.Name)
 		})
-		wasBroken := len(r.Before) > 0 && s.Finding(r.Name).Running == 0
+		wasBroken := len(r.Before) > 0 && s.ServiceHealth(r.Name).Running == 0
 		isStarted := isByShape && !keepsRunning && !isAwaited && !wasBroken && !r.Service.IsJob() && !r.Service.Finished
-		if len(r.After) > 0 && r.Outcome != document.NoNode && (r.Tie != "" || isStarted) {
+		if len(r.After) > 0 && r.Outcome != document.NoNode && (r.TiedTo != "" || isStarted) {
 			names = append(names, r.Name)
 		}
 	}

@@ -21,14 +21,14 @@ import (
 
 func (p *Planner) LeaveHazard(s document.Step) {
 	if entry := p.Cluster.Membership.EntryByID(s.Entry); entry != nil && entry.RunningTasks > 0 {
-		p.Hazard(diag.TasksOnManager, s.ID, s.Node, "%s on %s and %s when it leaves", words.Capital(words.Count(entry.RunningTasks, "task runs", "tasks run")), s.Where(), words.Plural(entry.RunningTasks, "ends", "end"))
+		p.AddHazard(diag.TasksOnManager, s.ID, s.Node, "%s on %s and %s when it leaves", words.Capital(words.Count(entry.RunningTasks, "task runs", "tasks run")), s.Where(), words.Plural(entry.RunningTasks, "ends", "end"))
 	}
 }
 
 func (p *Planner) SettingsHazards(s document.Step) {
 	p.autolockHazard(s)
 	if s.Settings.HeartbeatTick != nil || s.Settings.ElectionTick != nil {
-		p.Hazard(diag.TicksAreEngines, s.ID, s.Node, "This changes the ticks in the swarm's settings only. "+
+		p.AddHazard(diag.TicksAreEngines, s.ID, s.Node, "This changes the ticks in the swarm's settings only. "+
 			"Each manager keeps using the values from its own Docker configuration")
 	}
 }
@@ -38,7 +38,7 @@ func (p *Planner) SpareHazard(s document.Step) {
 	if !s.Shapes() || s.Join != nil && s.Join.Role != schema.RoleManager {
 		return
 	}
-	m, before := s.Margin, p.Was
+	m, before := s.Margin, p.InitialMargin
 	if s.ID > 1 {
 		before = p.Plan.Steps[s.ID-2].Margin
 	}
@@ -46,10 +46,10 @@ func (p *Planner) SpareHazard(s document.Step) {
 	case m == before || m.Spare > 0:
 	case p.Plan.Creates() && m.Managers < len(p.Cluster.Membership.Managers()): // nothing runs yet
 	case m.Managers == 1:
-		p.Hazard(diag.SingleManager, s.ID, s.Node, "After this step the swarm has only one manager. If its host dies, only the backups are left")
+		p.AddHazard(diag.SingleManager, s.ID, s.Node, "After this step the swarm has only one manager. If its host dies, only the backups are left")
 	case before.Spare == 0 && m.Managers < before.Managers: // one that was down goes: it was so before
 	default:
-		p.Hazard(diag.NoSpareManager, s.ID, s.Node, "After this step %d of %d managers are up, which is just enough. If one more fails, nothing can be deployed until it is back", m.Up, m.Managers)
+		p.AddHazard(diag.NoSpareManager, s.ID, s.Node, "After this step %d of %d managers are up, which is just enough. If one more fails, nothing can be deployed until it is back", m.Up, m.Managers)
 	}
 }
 
@@ -58,14 +58,14 @@ func (p *Planner) VersionHazard() {
 	var managers, others []string
 	for _, v := range p.Cluster.Quorum.Voters {
 		if v.Entry != nil && v.Up && v.Entry.EngineVersion != "" {
-			managers = lists.AppendNew(managers, state.EngineRelease(v.Entry.EngineVersion))
+			managers = lists.AppendNew(managers, state.EngineMajorMinor(v.Entry.EngineVersion))
 		}
 	}
 	for _, s := range p.Plan.Steps {
 		if s.Kind != document.Init && s.Kind != document.Join {
 			continue
 		}
-		switch release := state.EngineRelease(p.Cluster.Membership.Node(s.Node).Host.Engine.Version); {
+		switch release := state.EngineMajorMinor(p.Cluster.Membership.Node(s.Node).Host.Engine.Version); {
 		case release == "":
 		case s.Kind == document.Init:
 			managers = []string{release}
@@ -74,7 +74,7 @@ func (p *Planner) VersionHazard() {
 		}
 	}
 	if len(others) > 0 {
-		p.Hazard(diag.EngineDiffers, 0, "", "The managers run Docker %s, but the plan joins %s", words.List(managers),
+		p.AddHazard(diag.EngineDiffers, 0, "", "The managers run Docker %s, but the plan joins %s", words.List(managers),
 			words.Some(others))
 	}
 }
@@ -85,21 +85,21 @@ func (p *Planner) RemovalHazard(s document.Step) {
 		return
 	}
 	text := fmt.Sprintf("%s (node %s) is removed by force, and can't rejoin with its old certificate", s.Where(), s.Entry)
-	p.Hazard(diag.EntryRemoved, s.ID, s.Node, "%s", text)
+	p.AddHazard(diag.EntryRemoved, s.ID, s.Node, "%s", text)
 }
 
 func (p *Planner) autolockHazard(s document.Step) {
 	switch on := s.Settings.Autolock; {
 	case on == nil:
 	case !*on:
-		p.Hazard(diag.AutolockOff, s.ID, s.Node, "Auto-lock is turned off. Anyone who gets a manager's disk can then read the swarm's secrets")
+		p.AddHazard(diag.AutolockOff, s.ID, s.Node, "Auto-lock is turned off. Anyone who gets a manager's disk can then read the swarm's secrets")
 	case s.KeyTo == nil:
-		_, lacking := p.hosts.KeyTo()
+		_, lacking := p.hosts.UnlockKeyDestination()
 		text := "Auto-lock is turned on, but the new unlock key is not saved anywhere, because " + lacking
 		if p.Cluster.Declared.Cluster.UnlockKey.Set() {
 			text += ", and cluster.unlock_key holds a different key"
 		}
-		p.Hazard(diag.UnlockKeyToFetch, s.ID, s.Node, "%s. Save it while a manager is up. On a manager: docker swarm unlock-key", text)
+		p.AddHazard(diag.UnlockKeyToFetch, s.ID, s.Node, "%s. Save it while a manager is up. On a manager: docker swarm unlock-key", text)
 	}
 }
 
@@ -117,7 +117,7 @@ func (p *Planner) StrangerHazard() {
 		}
 	}
 	if len(list) > 0 {
-		p.Hazard(diag.UndeclaredNode, 0, "", "%s of the swarm %s not in the configuration: %s", words.Count(len(list), "node", "nodes"), words.Plural(len(list), "is", "are"), words.Some(list))
+		p.AddHazard(diag.UndeclaredNode, 0, "", "%s of the swarm %s not in the configuration: %s", words.Count(len(list), "node", "nodes"), words.Plural(len(list), "is", "are"), words.Some(list))
 	}
 }
 
@@ -151,10 +151,10 @@ func (p *Planner) ZoneHazard() {
 	worst := zones[0]
 	switch left := (cluster.Tally{Managers: total, Up: total - in[worst]}); {
 	case left.Spare() < 0:
-		p.Hazard(diag.ZoneLosesQuorum, 0, "", "If zone %s fails, %d of %d managers are left, and %d are needed. The managers are spread %s over the zones now (labels.zone: %s). %s",
+		p.AddHazard(diag.ZoneLosesQuorum, 0, "", "If zone %s fails, %d of %d managers are left, and %d are needed. The managers are spread %s over the zones now (labels.zone: %s). %s",
 			worst, left.Up, total, left.Needed(), spread(in), inZones(in, zones), better(total, len(in)))
 	case len(silent) > 0:
-		p.Hazard(diag.ZoneLosesQuorum, 0, "", "%s no labels.zone, unlike the other managers. So it is not known whether the swarm survives the loss of a zone", words.List(silent)+" "+words.Plural(len(silent), "declares", "declare"))
+		p.AddHazard(diag.ZoneLosesQuorum, 0, "", "%s no labels.zone, unlike the other managers. So it is not known whether the swarm survives the loss of a zone", words.List(silent)+" "+words.Plural(len(silent), "declares", "declare"))
 	}
 }
 
@@ -204,7 +204,7 @@ const (
 
 // transferTime is how long a leader's engine may take to send its snapshot.
 func transferTime(version string) time.Duration {
-	if state.NewerEngine(version, "24.0") {
+	if state.IsNewerEngine(version, "24.0") {
 		return electionTimeout
 	}
 	return sendTimeout
@@ -230,7 +230,7 @@ func (p *Planner) SnapshotHazard(s document.Step) {
 	if size <= slowLink*int64(draft.Seconds(limit)) {
 		return
 	}
-	p.Hazard(diag.LargeSnapshot, s.ID, s.Node, "The quorum depends on %s from this step on, "+
+	p.AddHazard(diag.LargeSnapshot, s.ID, s.Node, "The quorum depends on %s from this step on, "+
 		"and it must first get the swarm's snapshot of %s within %d s. That needs a network link of %d Mbit/s. "+
 		"On a slower link, the swarm stops accepting changes",
 		s.Where(), words.DecimalSize(size), draft.Seconds(limit), size*8/int64(draft.Seconds(limit))/1_000_000)

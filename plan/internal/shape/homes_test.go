@@ -41,7 +41,7 @@ func (w *team) redeploy(mounted string, nodes ...string) *swarm.ServiceSpec {
 // restored notes a finished restore of the volume keys on a host.
 func (w *team) restored(node, source string) {
 	h := w.st.Host(node)
-	h.DataRestores = append(h.DataRestores, state.HostRestore{ID: plantest.ObservedAt.Format(state.IDTime) + "-aaaaaa." + state.SourceKey(source),
+	h.DataRestores = append(h.DataRestores, state.HostRestore{ID: plantest.ObservedAt.Format(state.IDTime) + "-aaaaaa." + state.SourceKeyOnHost(source),
 		Place: "/var/lib/docker/volumes/keys/_data", Phase: state.RestoreDone})
 }
 
@@ -135,7 +135,7 @@ func TestOnlyARestoreOrAnApprovalChangesAHome(t *testing.T) {
 			w := recordedOnW1(t)
 			c.change(w)
 			homes := w.cluster().Homes.All()
-			if len(homes) != 1 || hostNames(homes[0].Hosts) != c.home || hostNames(homes[0].Away) != c.away {
+			if len(homes) != 1 || hostNames(homes[0].Hosts) != c.home || hostNames(homes[0].MisplacedHosts) != c.away {
 				t.Fatalf("want the home %q and the service away on %q: %+v", c.home, c.away, homes)
 			}
 			isAway := func(t document.Trouble) bool { return t.Code == diag.DataLeftBehind && t.Fails }

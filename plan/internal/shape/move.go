@@ -57,18 +57,18 @@ func NewMover(p *Planner, finder *latest.Finder, r *recovery.Planner, backups *b
 // timeouts.
 const moveTimeout = 12 * time.Hour
 
-// FindAhead returns and remembers the declared move whose data this run copies to the target nodes before the cut-over.
+// FindMoveToCopyAhead returns and remembers the declared move whose data this run copies to the target nodes before the cut-over.
 // It returns nil if there is none.
-func (p *Mover) FindAhead() *cluster.Move {
-	if p.In.Move.Ahead && !p.Partial() && p.In.Restore == "" && !p.In.NoLock {
+func (p *Mover) FindMoveToCopyAhead() *cluster.Move {
+	if p.In.Move.Ahead && !p.HasTargets() && p.In.Restore == "" && !p.In.NoLock {
 		p.moveToCopyAhead = p.Cluster.Moves.DeclaredMove()
 	}
 	return p.moveToCopyAhead
 }
 
-// AnnounceMove adds a note to the plan that its backup is afterwards copied to the target nodes of a declared move. If
+// AnnounceCopyAhead adds a note to the plan that its backup is afterwards copied to the target nodes of a declared move. If
 // that is not possible, it adds an unmet goal.
-func (p *Mover) AnnounceMove() {
+func (p *Mover) AnnounceCopyAhead() {
 	m := p.moveToCopyAhead
 	if m == nil {
 		return
@@ -108,7 +108,7 @@ func describeMoveSubject(m *state.Move) string {
 }
 
 func (p *Mover) refuseMove(m *cluster.Move, reason, remedy string) {
-	p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: moveGoal(m), Reason: words.Sentence(reason), Remedy: remedy})
+	p.AddUnmetGoal(cluster.Unmet{Code: diag.MoveUnfit, About: moveGoal(m), Reason: words.Sentence(reason), Remedy: remedy})
 }
 
 // refuseWithoutIdentity adds an unmet goal if this machine has no identity that can decrypt the move's backup, and
@@ -118,13 +118,13 @@ func (p *Mover) refuseWithoutIdentity(m *cluster.Move) bool {
 	if block == nil {
 		return false
 	}
-	why := p.finder.MissingIdentity(block.Repository)
+	why := p.finder.MissingIdentityMessage(block.Repository)
 	if why != "" {
-		p.Unmet(cluster.Unmet{
+		p.AddUnmetGoal(cluster.Unmet{
 			Code:   diag.BackupUnfit,
 			About:  moveGoal(m),
 			Reason: why + " A move transfers the data through a backup, which has to be decrypted.",
-			Remedy: latest.ProvideIdentity,
+			Remedy: latest.ProvideIdentityRemedy,
 			Fails:  true,
 		})
 	}
@@ -135,8 +135,8 @@ func moveGoal(m *cluster.Move) cluster.Goal {
 	return cluster.Goal{Value: "move " + describeMoveSubject(&m.Move) + " to " + words.Some(m.Targets())}
 }
 
-// CutOver plans the cut-over of the declared move, or the remaining steps of an interrupted cut-over.
-func (p *Mover) CutOver() {
+// PlanCutOver plans the cut-over of the declared move, or the remaining steps of an interrupted cut-over.
+func (p *Mover) PlanCutOver() {
 	goal := cluster.Goal{Value: "cut over to the new side"}
 	if swarm := p.Cluster.Observed.Swarm; swarm != nil && swarm.Move.IsOpen() {
 		p.continueCutOver(swarm.Move)
@@ -145,14 +145,14 @@ func (p *Mover) CutOver() {
 	m := p.Cluster.Moves.DeclaredMove()
 	switch inTheWay := cluster.UnmetForBlockingMove(p.Cluster.Observed); {
 	case inTheWay != nil:
-		p.Unmet(*inTheWay)
+		p.AddUnmetGoal(*inTheWay)
 	case !p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Declared.DeclaresMove():
-		p.Unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.NotHealthy, About: goal,
 			Reason: "A move needs the old swarm to be working. " + p.Cluster.Quorum.Condition.Reason,
 			Remedy: "Bring the old swarm back first. If the old hosts are lost, " +
 				"remove their blocks and recover: requeen apply"})
 	case m == nil:
-		p.Unmet(cluster.Unmet{Code: diag.MoveUnfit, About: goal,
+		p.AddUnmetGoal(cluster.Unmet{Code: diag.MoveUnfit, About: goal,
 			Reason: "There is nothing to move: no node replaces a running node, " +
 				"and every application in takes is already on its node." + p.describeUnknownTakes(),
 			Remedy: `Write replaces = ["OLD"] into the block of the new node, or takes = ["APPLICATION"]. ` +
@@ -176,7 +176,7 @@ func (p *Mover) describeUnknownTakes() string {
 			return !slices.Contains(known, name) && p.Cluster.Workloads.Application(name) == nil
 		}); len(unknown) > 0 {
 			return fmt.Sprintf(" There is no application %s, only %s.",
-				words.List(unknown), words.Few(known, selection.MostApplications))
+				words.List(unknown), words.Few(known, selection.MaxListedApplications))
 		}
 	}
 	return ""
@@ -213,7 +213,7 @@ func (p *Mover) addCutOverSteps(m *state.Move, from state.MovePhase) {
 	old, next := words.Some(m.Origins()), words.Some(m.Targets())
 	p.Plan.Move = &document.Move{From: m.Origins(), To: m.Targets()}
 	p.Plan.Expires = p.Plan.PlannedAt.Add(document.Expiry)
-	p.Plan.Applications = forecast.Move(p.Cluster, m, p.In.Move.Arriving)
+	p.Plan.Applications = forecast.ForCutOver(p.Cluster, m, p.In.Move.Arriving)
 	joins := ""
 	starts := fmt.Sprintf("Restores what has changed on %s, and starts the applications there", next)
 	retires := "Makes a backup"
@@ -297,7 +297,7 @@ func (p *Mover) addCutOverStep(kind document.Kind, nodes []string, risk document
 		Node:           nodes[0],
 		With:           slices.Clip(nodes[1:]),
 		Risk:           risk,
-		Margin:         p.Was,
+		Margin:         p.InitialMargin,
 		TimeoutSeconds: draft.Seconds(moveTimeout),
 		Reason:         words.Sentence(fmt.Sprintf(format, args...)),
 	})
@@ -308,7 +308,7 @@ func (p *Mover) CutOverSummary() string {
 	if m := p.Plan.Move; m != nil {
 		return fmt.Sprintf("cut over from %s to %s; the applications are down meanwhile", words.Some(m.From), words.Some(m.To))
 	}
-	return "no cut-over (" + strings.Join(draft.CodesOf(p.Plan.Unmet), ", ") + ")"
+	return "no cut-over (" + strings.Join(draft.DistinctCodes(p.Plan.Unmet), ", ") + ")"
 }
 
 const (
@@ -341,7 +341,7 @@ func (p *Mover) checkMove(m *cluster.Move) {
 		}
 	}
 	for _, db := range p.Cluster.Sources.DatabasesInNoSource() {
-		if slices.Contains(m.Users, p.Cluster.Workloads.ApplicationOf(db.Name)) {
+		if slices.Contains(m.AffectedApplications, p.Cluster.Workloads.ApplicationOf(db.Name)) {
 			p.refuseMove(m,
 				fmt.Sprintf("The database of %s is not in a volume, and would be lost with its container", db.Name),
 				"Dump the database, mount a named volume for its files, and load the dump.")
@@ -352,14 +352,14 @@ func (p *Mover) checkMove(m *cluster.Move) {
 			p.refuseMove(m,
 				"The SQLite file "+id+" is mounted without its directory, "+
 					"so its latest writes are in a container that does not move",
-				state.LoneSQLiteRemedy+".")
+				state.SQLiteFileMountRemedy+".")
 		}
 	}
-	for _, r := range forecast.Observed(p.Cluster).Results() {
+	for _, r := range forecast.NewObservedWorld(p.Cluster).Results() {
 		if r.Outcome != document.WithoutData {
 			continue
 		}
-		if m.Stops(r.Name) || slices.Contains(m.Origins(), r.Homes[0].Name) && len(m.Applications) == 0 {
+		if m.StopsService(r.Name) || slices.Contains(m.Origins(), r.HomeNodes[0].Name) && len(m.Applications) == 0 {
 			p.refuseMove(m, r.Name+" "+r.Text+" Decide first which copy of the data to keep.",
 				"To see the choices: requeen status")
 		}
@@ -382,7 +382,7 @@ func (p *Mover) checkSourceNodes(m *cluster.Move) {
 		}
 		for _, o := range n.Host.Storage.Containers {
 			isSameContainer := func(c state.MovedContainer) bool { return c.Name == o.Name && c.Node == name }
-			isStopped := m.Stops(o.Service) || slices.ContainsFunc(m.Containers, isSameContainer)
+			isStopped := m.StopsService(o.Service) || slices.ContainsFunc(m.Containers, isSameContainer)
 			if o.Running && !isStopped && p.Cluster.Moves.WritesToMovedData(m, name, o) {
 				p.refuseMove(m,
 					fmt.Sprintf("%s on %s writes to data that is to be moved, but the move would not stop it",
@@ -414,7 +414,7 @@ func (p *Mover) checkTargetNodes(m *cluster.Move) {
 			}
 			continue
 		}
-		switch h := lists.Pointer(p.In.Move.Arriving, func(h *state.Host) bool { return h.Name == name }); {
+		switch h := lists.FindPointer(p.In.Move.Arriving, func(h *state.Host) bool { return h.Name == name }); {
 		case h == nil:
 			p.refuseMove(m, name+" was not observed", "Plan from a machine that can reach the hosts: requeen plan -cut-over")
 		case h.Problem != nil:
@@ -432,7 +432,7 @@ func (p *Mover) checkTargetNodes(m *cluster.Move) {
 func (p *Mover) compareTargetHosts(m *cluster.Move) {
 	containers := p.Cluster.Sources.StandaloneContainersOf(*p.Cluster.Declared.Backup(m.Block))
 	for _, moved := range m.Nodes {
-		h := lists.Pointer(p.In.Move.Arriving, func(h *state.Host) bool { return h.Name == moved.To })
+		h := lists.FindPointer(p.In.Move.Arriving, func(h *state.Host) bool { return h.Name == moved.To })
 		if n := p.Cluster.Membership.Node(moved.To); n != nil {
 			h = &n.Host
 		}
@@ -445,7 +445,7 @@ func (p *Mover) compareTargetHosts(m *cluster.Move) {
 				Setup:  p.Cluster.Membership.Node(moved.Name).Host.Setup(),
 			},
 			Services: lists.Filter(p.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
-				return m.ReplacesNodes() || m.Whole || m.Stops(a.Name)
+				return m.ReplacesNodes() || m.Whole || m.StopsService(a.Name)
 			}),
 			Containers: lists.Filter(containers, func(c state.BackupContainer) bool {
 				return slices.ContainsFunc(m.Containers, func(o state.MovedContainer) bool {
@@ -460,12 +460,12 @@ func (p *Mover) compareTargetHosts(m *cluster.Move) {
 			s.HasData = true
 			isEmpty := state.IsCopyKnownEmpty(h.Storage, state.DataVolume+"."+state.SourceName(d.Volume, ""))
 			if h.Storage != nil && h.Storage.Volume(d.Volume) != nil && !d.Shared && !isEmpty {
-				p.Hazard(diag.VolumeInTheWay, 0, "", "%s already has a volume %s. Its files are moved aside", h.Name,
+				p.AddHazard(diag.VolumeInTheWay, 0, "", "%s already has a volume %s. Its files are moved aside", h.Name,
 					d.Volume)
 			}
 		}
-		for _, u := range p.data.Places.CompareHost(s) {
-			p.Unmet(u)
+		for _, u := range p.data.Places.CheckReplacementHost(s) {
+			p.AddUnmetGoal(u)
 		}
 	}
 }
@@ -480,8 +480,8 @@ func (p *Mover) checkTakenApplications(m *cluster.Move) {
 	name := target.Declared.Name
 	for _, s := range m.Services {
 		entries := map[string]state.SwarmNode{name: *target.Entry}
-		placed := placement.AfterMove(&m.Move, p.Cluster.Observed, s.Constraints, entries)
-		if unfulfilled := placement.Unfulfilled(target.Entry, placed); len(unfulfilled) > 0 {
+		placed := placement.ConstraintsAfterMove(&m.Move, p.Cluster.Observed, s.Constraints, entries)
+		if unfulfilled := placement.UnsatisfiedConstraints(target.Entry, placed); len(unfulfilled) > 0 {
 			p.refuseMove(m, fmt.Sprintf("%s does not satisfy %s, which the service %s requires", name,
 				words.List(unfulfilled), s.Name),
 				"Give the node that label or role, or remove the constraint.")
@@ -521,15 +521,15 @@ func (p *Mover) checkTakenApplications(m *cluster.Move) {
 // addUnmovedDataHazards adds hazards for the data that a move does not bring to the target nodes. Each hazard needs an
 // approval.
 func (p *Mover) addUnmovedDataHazards(m *cluster.Move) {
-	p.Plan.Move.Losses = slices.Concat(m.Behind, m.Vanishing)
-	if len(m.Behind) > 0 {
-		p.Hazard(diag.NotMoved, 0, "", "Backup %q does not include %s. That data stays on %s",
-			m.Block, words.Few(m.Behind, 20), words.Some(m.Origins()))
+	p.Plan.Move.Losses = slices.Concat(m.NotTransferred, m.LostAnonymousVolumes)
+	if len(m.NotTransferred) > 0 {
+		p.AddHazard(diag.NotMoved, 0, "", "Backup %q does not include %s. That data stays on %s",
+			m.Block, words.Few(m.NotTransferred, 20), words.Some(m.Origins()))
 	}
-	if len(m.Vanishing) > 0 {
+	if len(m.LostAnonymousVolumes) > 0 {
 		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: diag.NotMoved,
 			Text: fmt.Sprintf("A service with several tasks gets new anonymous volumes, as in a deployment. "+
-				"These volumes start empty, on both the old and the new nodes: %s.", words.Few(m.Vanishing, 20)),
+				"These volumes start empty, on both the old and the new nodes: %s.", words.Few(m.LostAnonymousVolumes, 20)),
 			Remedy: "If the files matter, mount a named volume at that path first. Otherwise approve this code."})
 	}
 }
@@ -540,7 +540,7 @@ func (p *Mover) addUnmovedDataHazards(m *cluster.Move) {
 func (p *Mover) warnOfServiceChanges(m *cluster.Move) {
 	for _, s := range m.Services {
 		for _, target := range slices.Sorted(maps.Keys(s.Anonymous)) {
-			p.Plan.Hazards = append(p.Plan.Hazards, data.VolumeHazard(state.ServiceVolume{Service: s.Name, Target: target}))
+			p.Plan.Hazards = append(p.Plan.Hazards, data.NamedVolumeHazard(state.ServiceVolume{Service: s.Name, Target: target}))
 		}
 	}
 	for _, n := range m.Nodes {

@@ -28,9 +28,9 @@ type stagePlanner struct {
 	move *state.Move
 }
 
-// MoveStage plans the stage of a move that the input requests, such as the last backup or the restore on the target
+// PlanMoveStage plans the stage of a move that the input requests, such as the last backup or the restore on the target
 // nodes.
-func (p *Mover) MoveStage() {
+func (p *Mover) PlanMoveStage() {
 	s := stagePlanner{p, p.In.Move.Record}
 	stage := p.In.Move.Stage
 	p.Plan.Move = &document.Move{From: s.move.Origins(), To: s.move.Targets(), Stage: stage}
@@ -54,11 +54,11 @@ func (p *Mover) MoveStage() {
 	case document.StageStart:
 		s.planStartOnTargets()
 	case document.StageReturn:
-		s.data.Await(data.Restore{
-			ID:      s.move.ID,
-			From:    &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}},
-			Through: p.Cluster.Quorum.PreferredManager(),
-			Wait:    s.workloadsToAwait(nil),
+		s.data.AddWaitStep(data.Restore{
+			ID:        s.move.ID,
+			From:      &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}},
+			Manager:   p.Cluster.Quorum.PreferredManager(),
+			ExtraWait: s.workloadsToAwait(nil),
 		})
 	case document.StageRetire:
 		s.planNodeRemoval(s.move.Origins())
@@ -69,7 +69,7 @@ func (p *Mover) MoveStage() {
 
 // refuse adds an unmet goal that explains why the move can't continue.
 func (s stagePlanner) refuse(code, reason, remedy string) {
-	s.Unmet(cluster.Unmet{
+	s.AddUnmetGoal(cluster.Unmet{
 		Code:   code,
 		About:  cluster.Goal{Value: "move " + describeMoveSubject(s.move) + " to " + words.Some(s.move.Targets())},
 		Reason: words.Sentence(reason),
@@ -88,20 +88,20 @@ func (s stagePlanner) planBackup(isLast bool) {
 		s.refuse(diag.MoveUnfit, "The configuration or the applications have changed", "Plan again: requeen plan -cut-over")
 		return
 	case n.Repo == nil:
-		s.Unmet(cluster.UnmetForUnusableRepository(s.Cluster.Observed, n))
+		s.AddUnmetGoal(cluster.UnmetForUnusableRepository(s.Cluster.Observed, n))
 		return
 	}
 	n.Block.Consistency = schema.ConsistencyLive
 	n.Block.Drill = nil
-	n.Reason = backup.NeededByMove
+	n.Reason = backup.MoveBackupReason
 	if isLast {
 		s.limitToFinalBackupSources(n, m)
 	}
-	s.backups.MayStore(n)
+	s.backups.ReportIfCannotStore(n)
 	if n.Unmet {
 		return
 	}
-	s.backups.Backup(n)
+	s.backups.PlanBackup(n)
 	if !isLast {
 		s.markBackupForCopyAhead(n.Block.Name)
 	} else if at := slices.IndexFunc(s.Plan.Steps, document.Step.BeginsBackup); at > 0 {
@@ -126,8 +126,8 @@ func isSameMove(a, b *state.Move) bool {
 // limitToFinalBackupSources restricts the final backup of a cut-over to the sources that can be read while the
 // applications are stopped, and removes their backup commands.
 func (s stagePlanner) limitToFinalBackupSources(n *cluster.Need, m *cluster.Move) {
-	if !m.Whole && len(m.Users) > 0 {
-		n.MakeQuick(lists.Map(m.Users, func(name string) string { return selection.ApplicationPrefix + name }))
+	if !m.Whole && len(m.AffectedApplications) > 0 {
+		n.MakeQuick(lists.Map(m.AffectedApplications, func(name string) string { return selection.ApplicationPrefix + name }))
 	}
 	var sources []*cluster.Source
 	for _, d := range s.Cluster.Sources.OfBlock(m.Block) {
@@ -138,7 +138,7 @@ func (s stagePlanner) limitToFinalBackupSources(n *cluster.Need, m *cluster.Move
 		case isMoved && hasCommands:
 			own.Before, own.After, own.Quiesce, own.Consistency = nil, nil, nil, state.DataLive
 		case isMoved:
-		case hasCommands || !m.CanRead(d) || !slices.Contains(n.Sources, d) || slices.Contains(m.Behind, d.ID()):
+		case hasCommands || !m.CanReadAfterStop(d) || !slices.Contains(n.Sources, d) || slices.Contains(m.NotTransferred, d.ID()):
 			continue
 		}
 		own.IsOptional = !isMoved
@@ -153,11 +153,11 @@ func (s stagePlanner) backupToRestore() *lineage.Candidate {
 	c := s.finder.NewestUsable(func(b *state.Backup) bool { return b.Backup == s.move.Block && !b.IsPartial() })
 	why := "there is no backup to copy"
 	if s.move.Backup != "" {
-		c, why = s.finder.BackupNamed(s.move.Backup)
+		c, why = s.finder.BackupByFullID(s.move.Backup)
 	}
 	remedy := diag.Remedy(diag.BackupUnfit)
 	if c != nil {
-		why, remedy = s.finder.Unreadable(c), latest.ProvideIdentity
+		why, remedy = s.finder.DecryptionProblem(c), latest.ProvideIdentityRemedy
 	}
 	if why != "" {
 		s.refuse(diag.BackupUnfit, words.Capital(why), remedy)
@@ -180,38 +180,38 @@ func (s stagePlanner) buildRestoreOnTargets() data.Restore {
 		}
 	}
 	s.Cluster.Membership.RedirectSuccessors(s.move.Successors())
-	c, unread := s.restores.Inner.WithInner(c, s.move.Inner)
+	c, unread := s.restores.Inner.WithNamedSubpaths(c, s.move.Inner)
 	lacking := slices.DeleteFunc(slices.Clone(s.move.Inner), c.Backup.Holds)
 	if unread == nil && len(lacking) > 0 && s.move.Backup != "" {
 		s.refuse(diag.MoveUnfit, words.Some(lacking)+" can't be restored separately from "+words.Some(s.move.Divided),
 			"Move all applications that use that directory.")
 		return data.Restore{}
 	}
-	list, u := s.data.Places.Restorable(c, func(id string) bool {
+	list, u := s.data.Places.RestorableSources(c, func(id string) bool {
 		held := c.Backup.Source(id)
 		return slices.Contains(s.move.Sources, id) && !held.Shared && (!held.Missing || s.move.Backup != "")
 	})
 	if u = cmp.Or(unread, u); u != nil {
-		s.Unmet(*u)
+		s.AddUnmetGoal(*u)
 		return data.Restore{}
 	}
 	r := data.Restore{
-		ID:      s.data.NewRestoreID(c),
-		From:    c,
-		List:    list,
-		To:      s.swarmAfterMove(),
-		Replace: true,
-		Through: s.Cluster.Quorum.PreferredManager(),
+		ID:                   s.data.NewRestoreID(c),
+		From:                 c,
+		Sources:              list,
+		Target:               s.swarmAfterMove(),
+		ReplacesExistingData: true,
+		Manager:              s.Cluster.Quorum.PreferredManager(),
 	}
-	s.chooseImages(c, r.To)
-	if u := s.data.Images.GoneImages(cluster.Goal{}); u != nil {
+	s.chooseImages(c, r.Target)
+	if u := s.data.Images.RefuseUnavailableImages(cluster.Goal{}); u != nil {
 		s.refuse(u.Code, u.Reason, u.Remedy)
 		return data.Restore{}
 	}
-	r.Images = s.data.Images.ImageLoads(c.Backup, r.To, func(id string) bool {
+	r.Images = s.data.Images.ImageLoads(c.Backup, r.Target, func(id string) bool {
 		reference := c.Backup.Source(id).Image.Reference
 		usesImage := func(o state.BackupContainer) bool { return o.Image == reference && s.movesContainer(o) }
-		return len(data.UsersOfImage(r.To, reference)) > 0 || slices.ContainsFunc(c.Backup.Containers, usesImage)
+		return len(data.UsersOfImage(r.Target, reference)) > 0 || slices.ContainsFunc(c.Backup.Containers, usesImage)
 	}, true)
 	return r
 }
@@ -237,7 +237,7 @@ func (s stagePlanner) refuseTarget(n *cluster.Node) {
 		s.refuse(diag.MoveUnfit, "The configuration does not declare the new nodes any more",
 			"Declare them again, or abandon the move: requeen abandon")
 	case n.Doubt != nil:
-		s.Unmet(*n.Doubt)
+		s.AddUnmetGoal(*n.Doubt)
 	case n.Host.Problem != nil:
 		s.refuse(cmp.Or(n.Host.Problem.Code, diag.HostUnreachable), n.Declared.Name+": "+n.Host.Problem.Text,
 			n.Host.Problem.Remedy)
@@ -271,11 +271,11 @@ func (s stagePlanner) replacedEntries(n *cluster.Node) (entries []*state.SwarmNo
 
 // swarmAfterMove returns the nodes that accept tasks after the move, together with the services that move to them.
 func (s stagePlanner) swarmAfterMove() *data.Target {
-	d, entries := &data.Target{Known: true, Arriving: s.targetNodes()}, map[string]state.SwarmNode{}
+	d, entries := &data.Target{ServicesKnown: true, JoiningNodes: s.targetNodes()}, map[string]state.SwarmNode{}
 	for _, n := range s.Cluster.Membership.Nodes {
 		isTarget := slices.Contains(s.move.Targets(), n.Declared.Name)
 		entry := state.SwarmNode{
-			ID:       data.NewID(n),
+			ID:       data.PlaceholderNodeID(n),
 			Hostname: n.Host.Hostname,
 			Role:     n.Declared.Role,
 			Labels:   inherited(s.Cluster.Drift, n, s.replacedEntries(n)).Labels,
@@ -294,7 +294,7 @@ func (s stagePlanner) swarmAfterMove() *data.Target {
 		}
 		isListed := slices.ContainsFunc(s.move.Services, func(o state.MovedService) bool { return o.Name == a.Name })
 		if s.move.Whole || isListed || s.move.ReplacesNodes() && slices.ContainsFunc(a.Tasks, isLeaving) {
-			a.Constraints = placement.AfterMove(s.move, s.Cluster.Observed, state.OwnConstraints(a.Constraints), entries)
+			a.Constraints = placement.ConstraintsAfterMove(s.move, s.Cluster.Observed, state.OwnConstraints(a.Constraints), entries)
 			a.Tasks = nil
 			d.Services = append(d.Services, a)
 		}
@@ -310,18 +310,18 @@ func (s stagePlanner) planCopyAhead() {
 		return
 	}
 	for _, load := range r.Images {
-		load.Fills = len(s.move.Applications) > 0 // Other applications on that node may use the same tag.
-		s.data.LoadImageStep(r, load)
+		load.OnlyIfMissing = len(s.move.Applications) > 0 // Other applications on that node may use the same tag.
+		s.data.AddLoadImageStep(r, load)
 	}
 	for _, n := range s.targetNodes() {
 		work := document.AheadWork{Pulls: s.imagesToPull(n, r.From.Backup)}
-		for _, d := range r.List {
-			if d.Node == n && d.Held.Inside == nil {
+		for _, d := range r.Sources {
+			if d.Node == n && d.Source.Inside == nil {
 				work.Copies = append(work.Copies,
-					document.DataRestore{Kind: d.Held.Kind, Name: d.Held.Name, Volume: d.Place.Volume, Path: d.Place.Path})
+					document.DataRestore{Kind: d.Source.Kind, Name: d.Source.Name, Volume: d.Destination.Volume, Path: d.Destination.Path})
 			}
 		}
-		id := s.data.Step(n, document.CopyAhead, document.Safe, moveTimeout,
+		id := s.data.AddRestoreStep(n, document.CopyAhead, document.Safe, moveTimeout,
 			document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
 			"Updates the copies on %s to match backup %s", n.Declared.Name, r.From.Backup.ID)
 		s.Plan.Steps[id-1].Repository = r.From.Repository
@@ -363,7 +363,7 @@ func (s stagePlanner) planTargetJoins() {
 	for _, n := range s.targetNodes() {
 		if n == nil || !n.Fresh() {
 			s.refuseTarget(n)
-		} else if u := hosts.Unjoinable(s.Cluster.Membership, n); u != nil {
+		} else if u := hosts.CheckJoinable(s.Cluster.Membership, n); u != nil {
 			s.refuse(u.Code, u.Reason, u.Remedy)
 		} else {
 			n.Declared.Availability = schema.AvailabilityPause
@@ -379,9 +379,9 @@ func (s stagePlanner) planDataRestore() {
 	if r.From == nil {
 		return
 	}
-	s.data.Swap(r)
+	s.data.AddImageAndFileSteps(r)
 	if stopped := lists.Map(s.move.Stopped(), func(o state.MovedService) string { return o.Name }); len(stopped) > 0 {
-		s.data.AdaptStep(r, stopped)
+		s.data.AddAdaptServicesStep(r, stopped)
 	}
 }
 
@@ -389,13 +389,13 @@ func (s stagePlanner) planDataRestore() {
 // is requested, it continues an interrupted recovery.
 func (s stagePlanner) planSwarmRecovery() {
 	if s.In.Restore != "" {
-		s.recovery.RestoreAsked()
+		s.recovery.PlanRequestedRestore()
 	} else {
-		s.recovery.ClimbLadder()
+		s.recovery.PlanRecovery()
 		s.recovery.RejoinNodes()
 		s.restores.ContinueRestores()
 	}
-	s.recovery.PlanChecks()
+	s.recovery.PlanVerifyCommands()
 }
 
 // planStartOnTargets plans that the moved standalone containers are created on the target nodes, and then waits for all
@@ -406,20 +406,20 @@ func (s stagePlanner) planStartOnTargets() {
 		return
 	}
 	s.chooseImages(c, s.data.Places.LiveTarget(c.Backup))
-	r := data.Restore{ID: s.data.ContainersRestoreID(c), From: c, Through: s.Cluster.Quorum.PreferredManager()}
+	r := data.Restore{ID: s.data.ContainersRestoreID(c), From: c, Manager: s.Cluster.Quorum.PreferredManager()}
 	if !s.move.Whole {
 		s.Cluster.Membership.RedirectSuccessors(s.move.Successors())
 		for _, held := range lists.Filter(c.Backup.Containers, s.movesContainer) {
 			if n := s.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil {
-				r.Containers = append(r.Containers, data.Container{Held: held, Node: n})
+				r.Containers = append(r.Containers, data.Container{Record: held, Node: n})
 			}
 		}
-		s.data.Define(r)
+		s.data.AddDumpAndDefinitionSteps(r)
 	}
 	// The move's record, not the backup, lists the containers that ran steadily and have to be waited for.
 	r.Containers = nil
-	r.Wait = s.workloadsToAwait(s.move.Successors())
-	s.data.Await(r)
+	r.ExtraWait = s.workloadsToAwait(s.move.Successors())
+	s.data.AddWaitStep(r)
 }
 
 // workloadsToAwait returns the services, volumes and containers that a stage has to wait for. successors maps each old

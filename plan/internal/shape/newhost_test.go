@@ -34,7 +34,7 @@ func (s *succession) backUp(st *state.State, node string, edit func(*succession)
 	service.Tasks[0].FormerNodeID = plantest.IDOf(node)
 	s.old, s.next, s.service = &state.Host{MachineID: "lost", Address: "10.0.0.99", SwarmDir: state.SwarmDir{HasRaft: true}}, st.Host(node), &service
 	s.edit(edit)
-	lists.Pointer(b.Nodes, func(n *state.BackupNode) bool { return n.Name == node }).Setup = s.old.Setup()
+	lists.FindPointer(b.Nodes, func(n *state.BackupNode) bool { return n.Name == node }).Setup = s.old.Setup()
 	b.Containers = []state.BackupContainer{plantest.HeldContainer("notes", node, nil)}
 	b.Containers[0].Ports = s.ports
 	b.Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{service}}}

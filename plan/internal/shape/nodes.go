@@ -23,7 +23,7 @@ import (
 // joinHosts plans that the empty hosts join, once they have their data.
 func (s *changePlanner) joinHosts() {
 	for _, n := range s.hosts.EmptyHosts() {
-		if u := cmp.Or(hosts.Unjoinable(s.Cluster.Membership, n), s.restores.Refill.RefillRefusal(n)); u != nil {
+		if u := cmp.Or(hosts.CheckJoinable(s.Cluster.Membership, n), s.restores.Refill.JoinRefusal(n)); u != nil {
 			s.refuseGoal(cluster.GoalJoined(n.Declared.Name), n.Declared.Name, *u)
 			continue
 		}
@@ -100,7 +100,7 @@ func changeWords(c document.NodeChange) string {
 
 // labelWords returns key=value as it may be shown.
 func labelWords(key, value string) string {
-	return words.Argument(diag.Hide(key + "=" + sensitive.Label(key, value)))
+	return words.Argument(diag.Hide(key + "=" + sensitive.MaskLabel(key, value)))
 }
 
 // lostLabels returns the labels that a change removes or replaces, as they may be shown.
@@ -126,7 +126,7 @@ func oldValues(m *state.SwarmNode, c *document.NodeChange) *document.NodeChange 
 	old.Labels = cluster.Unmarked(m.Labels)
 	for key, value := range old.Labels {
 		if value != c.Labels[key] {
-			old.Labels[key] = sensitive.Label(key, value)
+			old.Labels[key] = sensitive.MaskLabel(key, value)
 		}
 	}
 	return old
@@ -190,8 +190,8 @@ func (s *changePlanner) displacesService(entry *state.SwarmNode, labels map[stri
 	relabelled := *entry
 	relabelled.Labels = labels
 	return slices.ContainsFunc(s.Cluster.Observed.Swarm.Applications, func(a state.Application) bool {
-		violated := placement.Unfulfilled(entry, a.Constraints)
-		return slices.ContainsFunc(placement.Unfulfilled(&relabelled, a.Constraints), func(constraint string) bool {
+		violated := placement.UnsatisfiedConstraints(entry, a.Constraints)
+		return slices.ContainsFunc(placement.UnsatisfiedConstraints(&relabelled, a.Constraints), func(constraint string) bool {
 			return !slices.Contains(violated, constraint)
 		})
 	})
@@ -277,7 +277,7 @@ func (s *changePlanner) immovable(n *cluster.Node) *cluster.Unmet {
 			Remedy: fmt.Sprintf("If the configuration is wrong, correct the node's address. "+
 				"Otherwise make the host of %s reachable, then plan again.", n.Declared.Name)}
 	}
-	if u := hosts.Unjoinable(s.Cluster.Membership, n); u != nil {
+	if u := hosts.CheckJoinable(s.Cluster.Membership, n); u != nil {
 		u.Reason = reason + " " + u.Reason
 		return u
 	}

@@ -21,14 +21,14 @@ import (
 // Planner adds the steps that change a swarm's nodes and settings to a plan.
 type Planner struct {
 	*draft.Draft
-	// Differs lists the differences between the swarm and the configuration that the plan does not resolve. They are
+	// RemainingDifferences lists the differences between the swarm and the configuration that the plan does not resolve. They are
 	// also the last elements of the plan's unmet goals.
-	Differs []cluster.Unmet
+	RemainingDifferences []cluster.Unmet
 
 	hosts      *hosts.Checks
 	restores   *restore.Planner
 	restraints Restraints
-	// hasComparedShape is set once PlanShape has run, which means that this plan compares the swarm's nodes and
+	// hasComparedShape is set once PlanNodesAndSettings has run, which means that this plan compares the swarm's nodes and
 	// settings with the configuration.
 	hasComparedShape bool
 	// serviceForecasts holds the forecast for each service after the plan's steps.
@@ -41,12 +41,12 @@ func NewPlanner(d *draft.Draft, checks *hosts.Checks, restores *restore.Planner,
 	return &Planner{Draft: d, hosts: checks, restores: restores, restraints: restraints}
 }
 
-// IsRefused reports whether the plan refuses all node changes, because they would make a service lose its data.
-func (p *Planner) IsRefused() bool { return len(p.restraints.refusals) > 0 }
+// RefusesNodeChanges reports whether the plan refuses all node changes, because they would make a service lose its data.
+func (p *Planner) RefusesNodeChanges() bool { return len(p.restraints.refusals) > 0 }
 
-// FindRefill determines which data has to be restored on empty hosts before they join. It does nothing if this plan
+// FindDataForEmptyHosts determines which data has to be restored on empty hosts before they join. It does nothing if this plan
 // can't change nodes.
-func (p *Planner) FindRefill() {
+func (p *Planner) FindDataForEmptyHosts() {
 	if p.nodeChangeBlocker().Reason == "" {
 		p.restores.Refill.PlanRefill()
 	}
@@ -91,18 +91,18 @@ func (p *Planner) newChangePlanner() *changePlanner {
 	}
 }
 
-// PlanShape adds the steps that bring the swarm's nodes and settings in line with the configuration, and an unmet goal
+// PlanNodesAndSettings adds the steps that bring the swarm's nodes and settings in line with the configuration, and an unmet goal
 // for each difference that remains.
 //
 // Due backups must be planned before it, for two reasons. The previous state is then saved in case a change turns out
 // to be a mistake. And the manager for a backup is chosen among the observed managers, which excludes joining hosts.
-func (p *Planner) PlanShape() {
+func (p *Planner) PlanNodesAndSettings() {
 	s := p.newChangePlanner()
 	wait := p.nodeChangeBlocker()
 	p.hasComparedShape = true
 	if refusals := p.restraints.refusals; len(refusals) > 0 {
 		for _, u := range refusals {
-			p.Unmet(u)
+			p.AddUnmetGoal(u)
 		}
 		return
 	}
@@ -126,8 +126,8 @@ func (p *Planner) PlanShape() {
 		case wait.Reason != "" && u.Code != diag.PortClosed:
 			u.Reason, u.Remedy = u.Reason+" "+wait.Reason, wait.Remedy
 		}
-		p.Differs = append(p.Differs, u)
-		p.Unmet(u)
+		p.RemainingDifferences = append(p.RemainingDifferences, u)
+		p.AddUnmetGoal(u)
 	}
 }
 
@@ -139,14 +139,14 @@ func (s *changePlanner) addAllSteps() {
 	s.findMoves()
 	s.updateSwarm(s.Cluster.Declared, s.Cluster.Observed, s.Cluster.Quorum.PreferredManager())
 	s.demoteDead()
-	s.restores.Refill.FillSteps()
+	s.restores.Refill.AddStepsBeforeJoin()
 	s.addConstraintSteps()
 	s.joinHosts()
 	s.promote()
 	s.updateNodes()
 	s.replaceManagers()
 	s.removeEntries()
-	s.restores.Refill.StartSteps()
+	s.restores.Refill.AddStepsAfterJoin()
 	s.rebalance()
 	s.addServiceWaitStep()
 }
@@ -155,13 +155,13 @@ func (s *changePlanner) addAllSteps() {
 // result's Reason is "" if the plan can change them.
 func (p *Planner) nodeChangeBlocker() cluster.Unmet {
 	switch {
-	case p.IsRefused():
+	case p.RefusesNodeChanges():
 		return p.restraints.refusals[0]
 	case p.Plan.Recovery != nil || p.In.Restore != "":
 		return cluster.Unmet{Reason: "This is changed after the recovery.", Remedy: "Run requeen apply, then plan again."}
-	case p.IsBusy():
+	case p.IsAnotherRunActive():
 		return cluster.Unmet{
-			Reason: "Nothing is changed while another run is in progress on " + words.List(p.Busy) + ".",
+			Reason: "Nothing is changed while another run is in progress on " + words.List(p.BusyNodes) + ".",
 			Remedy: diag.Remedy(diag.RunInProgress),
 		}
 	case p.Sim.Margin().Spare < 0:
@@ -192,7 +192,7 @@ func (p *Planner) isResolvedByRecovery(u cluster.Unmet) bool {
 	if p.Plan.Recovery == nil {
 		return false
 	}
-	if u.Node != "" && u.About == cluster.GoalJoined(u.Node) && p.hosts.Joins(u.Node) {
+	if u.Node != "" && u.About == cluster.GoalJoined(u.Node) && p.hosts.HasJoinStep(u.Node) {
 		return true
 	}
 	for _, s := range p.Plan.Steps {
@@ -210,7 +210,7 @@ func (s *changePlanner) addStepOnNode(n *cluster.Node, step document.Step, forma
 	if step.Kind != document.Join && !s.getsNewNodeID[n.Declared.Name] {
 		step.NodeID = cmp.Or(n.NodeID(), n.State.NodeID)
 	}
-	s.Append(step)
+	s.AppendStep(step)
 }
 
 // addStepOnEntry appends a step that changes the swarm's node entry m. n is the corresponding declared node, or nil if
@@ -225,7 +225,7 @@ func (s *changePlanner) addStepOnEntry(m *state.SwarmNode, n *cluster.Node, step
 		return
 	}
 	step.NodeID, step.Host, step.Reason = m.ID, m.Hostname, words.Sentence(fmt.Sprintf(format, args...))
-	s.Append(step)
+	s.AppendStep(step)
 }
 
 // refuseGoal records why no step reaches a goal, so that the plan reports that reason.
@@ -258,7 +258,7 @@ func (p *Planner) Summary() string {
 		case s.Node == "" && m != nil:
 			name = p.Cluster.Membership.DescribeEntry(m, nil)
 		}
-		if next := draft.Verb(s); next != does {
+		if next := draft.StepVerb(s); next != does {
 			flush()
 			does = next
 		}

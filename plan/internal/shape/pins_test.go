@@ -22,7 +22,7 @@ func (w *team) rejoin(node string) {
 // rename gives a worker another hostname.
 func (w *team) rename(node, hostname string) {
 	h := w.st.Host(node)
-	h.Hostname, lists.Pointer(w.st.Swarm.Nodes, func(n *state.SwarmNode) bool { return h.IsNode(n.ID) }).Hostname = hostname, hostname
+	h.Hostname, lists.FindPointer(w.st.Swarm.Nodes, func(n *state.SwarmNode) bool { return h.IsNode(n.ID) }).Hostname = hostname, hostname
 }
 
 // backUpAgain adds a backup that has the hosts as they are now.

@@ -41,11 +41,11 @@ func (p *Planner) nodeChangeRefusals(separated []forecast.Result) (list []cluste
 	joining := p.joiningHosts()
 	var predecessors map[*cluster.Node][]*forecast.Node
 	if len(joining) > 0 {
-		predecessors = p.World.Predecessors()
+		predecessors = p.ForecastWorld.RunningPredecessors()
 	}
 	for _, n := range joining {
 		for _, old := range predecessors[n] {
-			if data := p.World.Holdings(old); !p.excludesAll(data, old.Name) {
+			if data := p.ForecastWorld.DataHeldBy(old); !p.excludesAll(data, old.Name) {
 				living.suggestReplacement(old, n)
 				living.reasons = append(living.reasons, fmt.Sprintf(
 					"%s is a new host, but the node that it replaces is still running at %s, and holds %s.",
@@ -56,7 +56,7 @@ func (p *Planner) nodeChangeRefusals(separated []forecast.Result) (list []cluste
 		}
 	}
 	for _, r := range separated {
-		home := cmp.Or(lists.Find(r.Homes, func(n *forecast.Node) bool { return !n.IsLost() }), r.Homes[0])
+		home := cmp.Or(lists.Find(r.HomeNodes, func(n *forecast.Node) bool { return !n.IsLost() }), r.HomeNodes[0])
 		edits, isEdited := living, false
 		if home.IsLost() {
 			edits, isEdited = lost, lost.suggestSuccessor(r, home)
@@ -71,7 +71,7 @@ func (p *Planner) nodeChangeRefusals(separated []forecast.Result) (list []cluste
 		edits.reasons = append(edits.reasons, r.Name+" "+r.Text)
 		edits.affectedServices = append(edits.affectedServices, r)
 	}
-	if cluster.MoveBlock(p.Cluster.Declared) == nil {
+	if cluster.BackupBlockForMove(p.Cluster.Declared) == nil {
 		living.furtherInstructions = append(living.furtherInstructions, noBackupBlockReason+" "+addBackupBlockRemedy+".")
 	}
 	return slices.Concat(
@@ -95,7 +95,7 @@ func proceedWithoutDataRemedy(results ...forecast.Result) string {
 // joiningHosts returns the empty hosts that are able to join the swarm in this plan.
 func (p *Planner) joiningHosts() []*cluster.Node {
 	return lists.Filter(p.hosts.EmptyHosts(), func(n *cluster.Node) bool {
-		return hosts.Unjoinable(p.Cluster.Membership, n) == nil
+		return hosts.CheckJoinable(p.Cluster.Membership, n) == nil
 	})
 }
 
@@ -106,7 +106,7 @@ func (p *Planner) findJoiningSuccessor(r forecast.Result) *cluster.Node {
 		_, fits := missingLabels(r, n)
 		return fits
 	})
-	hasRole := func(n *cluster.Node) bool { return n.Declared.Role == r.Homes[0].Role }
+	hasRole := func(n *cluster.Node) bool { return n.Declared.Role == r.HomeNodes[0].Role }
 	isFree := func(n *cluster.Node) bool { return len(n.Declared.Replaces) == 0 }
 	return cmp.Or(
 		lists.Find(lists.Filter(able, hasRole), isFree),
@@ -126,17 +126,17 @@ func (p *Planner) manualRemedy(r forecast.Result, home *forecast.Node) string {
 	case r.Service.IsHalfUpdated():
 		return "The service's update is paused, and adding a placement constraint would resume it. " +
 			"Deploy a version that works, or roll back to the previous one: docker service rollback " + r.Name + "."
-	case r.Keeper != nil && r.Service.NoPlacement:
+	case r.NodeWithAllData != nil && r.Service.NoPlacement:
 		return fmt.Sprintf("The service's spec has no placement section, so requeen can't constrain it to that node. "+
-			"Add the constraint %s to the service's definition.", p.Cluster.Observed.Tie(&r.Keeper.SwarmNode))
+			"Add the constraint %s to the service's definition.", p.Cluster.Observed.Tie(&r.NodeWithAllData.SwarmNode))
 	case slices.Contains(p.Cluster.Declared.Cluster.Rebalance, r.Name):
 		return "Remove the service from cluster.rebalance."
-	case home.Declared != nil && !home.Declared.Entry.TakesTasks() && !r.IsLeftBehind:
+	case home.Declared != nil && !home.Declared.Entry.TakesTasks() && !r.LeavesDataBehind:
 		return fmt.Sprintf(`Activate %s first: give it availability = "active", `+
 			`and run requeen apply -target=%[1]s. Then apply the rest.`, home.Name)
-	case home.Drained() && !home.IsGone() && len(r.Strays) > 0:
+	case home.Drained() && !home.IsGone() && len(r.NodesWithoutData) > 0:
 		return fmt.Sprintf(`To let it wait for %s, give %s availability = "pause" meanwhile.`,
-			home.Name, words.List(lists.Map(r.Strays, func(n *forecast.Node) string { return n.Name })))
+			home.Name, words.List(lists.Map(r.NodesWithoutData, func(n *forecast.Node) string { return n.Name })))
 	}
 	return fmt.Sprintf("To move all of %s to a new host, keep its block as it was, "+
 		"and write replaces = [%[1]q] into the new host's block.", home.Name)
@@ -191,10 +191,10 @@ func (e *suggestedEdits) editableBlock(n schema.Node) *schema.Node {
 // successor's replaces attribute. It returns false if no node is suitable, or if the lost node already has a successor.
 func (e *suggestedEdits) suggestSuccessor(r forecast.Result, home *forecast.Node) bool {
 	heir := e.findJoiningSuccessor(r)
-	if stray := lists.Find(r.Strays, func(n *forecast.Node) bool { return n.Declared != nil }); heir == nil && stray != nil {
+	if stray := lists.Find(r.NodesWithoutData, func(n *forecast.Node) bool { return n.Declared != nil }); heir == nil && stray != nil {
 		heir = stray.Declared
 	}
-	if heir == nil || e.World.Successor(home) != nil {
+	if heir == nil || e.ForecastWorld.Successor(home) != nil {
 		return false
 	}
 	replacesHome := func(b *schema.Node) bool { return slices.Contains(b.Replaces, home.Name) }
@@ -221,7 +221,7 @@ func (e *suggestedEdits) suggestMove(r forecast.Result, home *forecast.Node) boo
 		return true
 	}
 	target := e.bestTargetNode(r, home)
-	if target == nil || !canMoveWithTakes(r) || r.Keeper != nil {
+	if target == nil || !canMoveWithTakes(r) || r.NodeWithAllData != nil {
 		return false
 	}
 	if home.Declared == nil {
@@ -237,7 +237,7 @@ func (e *suggestedEdits) suggestMove(r forecast.Result, home *forecast.Node) boo
 		}
 	}
 	b := e.editableBlock(target.Declared)
-	b.Takes = lists.AppendNew(b.Takes, r.Takes()...)
+	b.Takes = lists.AppendNew(b.Takes, r.NamesForTakes()...)
 	e.addRequiredLabels(r, target)
 	return true
 }
@@ -301,7 +301,7 @@ func addressOf(n *forecast.Node) string { return state.HostOf(cmp.Or(n.ManagerAd
 // services.
 func (e *suggestedEdits) bestTargetNode(r forecast.Result, home *forecast.Node) (best *cluster.Node) {
 	least := 0
-	for _, n := range e.World.Nodes() {
+	for _, n := range e.ForecastWorld.SchedulableNodes() {
 		if n == home || n.Declared == nil || n.Declared == home.Declared || n.Declared.Declared.Connection.None {
 			continue
 		}
@@ -329,7 +329,7 @@ func (e *suggestedEdits) bestTargetNode(r forecast.Result, home *forecast.Node) 
 func missingLabels(r forecast.Result, n *cluster.Node) (labels map[string]string, fits bool) {
 	labels = map[string]string{}
 	entry := state.SwarmNode{Role: n.Declared.Role, Labels: desiredLabels(n), Description: n.Host.Engine.Description}
-	for _, text := range r.Unfulfilled(&forecast.Node{SwarmNode: entry}) {
+	for _, text := range r.UnsatisfiedConstraints(&forecast.Node{SwarmNode: entry}) {
 		switch c := placement.Parse(text); {
 		case c.NamesNode():
 		case c.Label() != "" && c.IsEqual:
@@ -345,7 +345,7 @@ func missingLabels(r forecast.Result, n *cluster.Node) (labels map[string]string
 func (e *suggestedEdits) addRequiredLabels(r forecast.Result, n *cluster.Node) {
 	b := lists.Find(e.blocks, func(b *schema.Node) bool { return b.Address == n.Declared.Address })
 	if missing, _ := missingLabels(r, n); len(missing) > 0 {
-		labels := sensitive.Labels(cluster.Unmarked(desiredLabels(n)))
+		labels := sensitive.MaskLabels(cluster.Unmarked(desiredLabels(n)))
 		for key, value := range labels {
 			if value == sensitive.Mask {
 				labels[key] = "VALUE" // The user has to fill in the secret value.

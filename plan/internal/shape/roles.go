@@ -22,7 +22,7 @@ func (s *changePlanner) promote() {
 		if !s.WantsNode(n.Declared.Name) || !n.IsManager() || n.Entry == nil || n.Doubt != nil || s.Cluster.Drift.IsConsideredDead(n) || s.moving(n) || cluster.RoleDifference(n) == "" {
 			continue
 		}
-		if n.AwaitsVote() {
+		if n.AwaitsRaftAdmission() {
 			continue // it is promoted already
 		}
 		if u := unpromotable(n); u != nil {
@@ -84,7 +84,7 @@ func (s *changePlanner) findDrops() {
 			continue
 		}
 		switch {
-		case n.Doubt != nil || len(n.Rivals) > 0 || n.AwaitsVote():
+		case n.Doubt != nil || len(n.Rivals) > 0 || n.AwaitsRaftAdmission():
 		case s.Cluster.Drift.IsConsideredDead(n):
 			u := s.Cluster.Drift.DeadNodeDifference(n)
 			s.demotionsAndRemovals = append(s.demotionsAndRemovals, &drop{entry: n.Entry, node: n, goal: u.About, why: u.Reason, remove: true})
@@ -93,7 +93,7 @@ func (s *changePlanner) findDrops() {
 		}
 		for _, m := range s.Cluster.Membership.OldEntries(n) {
 			listed := func(d *drop) bool { return d.entry.ID == m.ID } // as another host's, whose address it has
-			joins := n.Fresh() && hosts.Unjoinable(s.Cluster.Membership, n) == nil && s.restores.Refill.RefillRefusal(n) == nil
+			joins := n.Fresh() && hosts.CheckJoinable(s.Cluster.Membership, n) == nil && s.restores.Refill.JoinRefusal(n) == nil
 			if !slices.ContainsFunc(s.demotionsAndRemovals, listed) && (n.Entry != nil || joins) {
 				why := fmt.Sprintf("%s no longer uses its old node entry %s.", n.Declared.Name, m.ID)
 				if len(n.Declared.Replaces) > 0 && m.Hostname != n.Host.Hostname {

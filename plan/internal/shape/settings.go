@@ -86,7 +86,7 @@ func (s *changePlanner) rebalance() {
 		if via == nil {
 			break // no declared manager is left to ask
 		}
-		notice := s.StopFirstNotice(service, s.StartsFirst(service))
+		notice := s.StopFirstNotice(service, s.HasStartFirstOrder(service))
 		s.addStepOnNode(via, document.Step{Kind: document.Rebalance, Risk: document.Interrupts, TimeoutSeconds: draft.Seconds(rebalanceTimeout),
 			Service: service, Notice: strings.TrimSpace(notice)},
 			"Restarts the tasks of service %s by its own update rules, so that they are spread over %s, too. A swarm does not do that by itself.%s",
@@ -134,9 +134,9 @@ func (s *changePlanner) updateSwarm(cfg *schema.Config, st *state.State, via *cl
 		if *c.Autolock {
 			step.TimeoutSeconds = draft.Seconds(hosts.KeyTimeout)
 			end = ". From then on, a manager that restarts waits for the unlock key"
-			if to, _ := s.hosts.KeyTo(); to != nil {
+			if to, _ := s.hosts.UnlockKeyDestination(); to != nil {
 				step.KeyTo = to
-				end += ". The key " + hosts.KeyGoes(to)
+				end += ". The key " + hosts.DescribeKeyDestination(to)
 			}
 		}
 	}

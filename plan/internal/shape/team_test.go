@@ -171,13 +171,13 @@ func (w *team) input() plan.Input {
 	cfg, seen := plantest.LoadText(w.t, w.config), *w.st
 	seen.Hosts = nil
 	for _, n := range cfg.Nodes { // a block's name stands for the host at its address
-		h := *lists.Pointer(w.st.Hosts, func(h *state.Host) bool { return h.Address == n.Address })
+		h := *lists.FindPointer(w.st.Hosts, func(h *state.Host) bool { return h.Address == n.Address })
 		h.Name = n.Name
 		seen.Hosts = append(seen.Hosts, h)
 	}
 	engine.DescribeServices(seen.Swarm, w.services, w.tasks)
 	file := filepath.Join(w.t.TempDir(), "state.json")
-	if err := statefile.Write(file, observe.Recorded(&seen), "0.1.0"); err != nil {
+	if err := statefile.Write(file, observe.RedactSecrets(&seen), "0.1.0"); err != nil {
 		w.t.Fatal(err)
 	}
 	read, err := statefile.Read(file)

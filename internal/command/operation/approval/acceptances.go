@@ -94,16 +94,16 @@ func describeHomeProblems(h cluster.Home) (clauses []string) {
 		return words.List(lists.Set(lists.Map(hosts, func(on state.HomeHost) string { return on.Name })))
 	}
 	switch {
-	case len(h.Away) > 0:
+	case len(h.MisplacedHosts) > 0:
 		clauses = append(clauses,
-			fmt.Sprintf("%s runs on %s without its %s from %s", h.Service, names(h.Away), h.ID, names(h.Hosts)))
+			fmt.Sprintf("%s runs on %s without its %s from %s", h.Service, names(h.MisplacedHosts), h.ID, names(h.Hosts)))
 	case h.MayBeMirrored():
-		clauses = append(clauses, h.Service+" "+cluster.MirrorText(h.ID, names(h.LeftHosts())))
-	case len(h.Left) > 0:
-		clauses = append(clauses, fmt.Sprintf("%s loses what it wrote to %s on %s", h.Service, h.ID, names(h.LeftHosts())))
+		clauses = append(clauses, h.Service+" "+cluster.DescribeUnexplainedWrites(h.ID, names(h.ConflictingHosts())))
+	case len(h.ConflictingCopies) > 0:
+		clauses = append(clauses, fmt.Sprintf("%s loses what it wrote to %s on %s", h.Service, h.ID, names(h.ConflictingHosts())))
 	}
-	for _, d := range h.Faulty {
-		clauses = append(clauses, h.Service+" "+cluster.FaultText(d.Fault, h.ID, d.Node))
+	for _, d := range h.FaultyDirectories {
+		clauses = append(clauses, h.Service+" "+cluster.DescribeDirectoryFault(d.Fault, h.ID, d.Node))
 	}
 	return clauses
 }
@@ -117,12 +117,12 @@ func (g Given) DescribeSplitData(cfg *schema.Config, st *state.State) (text stri
 	homes := cluster.Join(cfg, st).Homes.All()
 	for _, id := range g.AcceptedData {
 		users := lists.Filter(homes, func(h cluster.Home) bool { return h.ID == id })
-		misplaced := lists.Find(users, func(h cluster.Home) bool { return len(h.Away) > 0 })
+		misplaced := lists.Find(users, func(h cluster.Home) bool { return len(h.MisplacedHosts) > 0 })
 		isFormerHome := func(on state.HomeHost) bool {
 			return slices.ContainsFunc(misplaced.Hosts, func(o state.HomeHost) bool { return o.Name == on.Name })
 		}
 		staying := lists.Find(users, func(h cluster.Home) bool {
-			return len(h.Away) == 0 && slices.ContainsFunc(h.Hosts, isFormerHome)
+			return len(h.MisplacedHosts) == 0 && slices.ContainsFunc(h.Hosts, isFormerHome)
 		})
 		if staying.Service != "" {
 			text += fmt.Sprintf(" %s and %s now use different copies of %s.", misplaced.Service, staying.Service, id)

@@ -69,7 +69,7 @@ func Ask(ws *workspace.Workspace, p *plan.Plan, flags apply.Approval) (apply.App
 	question, answer := "\nRun these steps? Type \"yes\" to run them: ", "yes"
 	if needed := apply.NeedsApproval(p); len(needed) > 0 && len(flags.Codes) == 0 {
 		question = fmt.Sprintf("\n%s (%s). To run it, type the cluster's name: ",
-			view.Stake(p, needed), strings.Join(needed, ", "))
+			view.DescribeApprovalReason(p, needed), strings.Join(needed, ", "))
 		answer = p.Cluster
 	}
 	err := ws.Confirm(question, answer, "Nothing was changed.",

@@ -66,7 +66,7 @@ func TestLapsedNamesTheWaysOn(t *testing.T) {
 
 func TestAnAcceptedFaultIsDescribed(t *testing.T) {
 	home := state.DataHome{Directories: []state.HomeDirectory{{Node: "w1", Fault: state.DirectoryNotMounted}}}
-	if got := describeHomeProblems(cluster.Home{DataHome: home, Verdict: binding.Verdict{Faulty: home.Directories}}); len(got) != 1 || !strings.Contains(got[0], "is not mounted") {
+	if got := describeHomeProblems(cluster.Home{DataHome: home, Verdict: binding.Verdict{FaultyDirectories: home.Directories}}); len(got) != 1 || !strings.Contains(got[0], "is not mounted") {
 		t.Errorf("got %q", got)
 	}
 }

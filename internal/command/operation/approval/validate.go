@@ -104,7 +104,7 @@ func (v validator) checkSource(ctx context.Context, source string) error {
 	var ids []string
 	for _, r := range v.ws.Config().Repositories {
 		stored, err := v.storedSources(ctx, r)
-		if err != nil || slices.ContainsFunc(stored, func(id string) bool { return state.NamedBy([]string{source}, id) }) {
+		if err != nil || slices.ContainsFunc(stored, func(id string) bool { return state.AnyPatternMatches([]string{source}, id) }) {
 			return nil
 		}
 		ids = append(ids, stored...)

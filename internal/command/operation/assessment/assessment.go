@@ -59,7 +59,7 @@ type Outcome struct {
 	Seen *state.State
 	// Inventoried is the newest observation with the applications' data, or nil if none is up to date.
 	Inventoried *state.State
-	Damage      []repository.Finding
+	Damage      []repository.DamageFinding
 
 	checkers   *checkerCache // may be nil
 	checkerKey checkerKey
@@ -93,9 +93,9 @@ func (o Outcome) Verdict() Verdict {
 	if seen := cmp.Or(o.Inventoried, o.Seen); seen != nil {
 		st = *seen
 	}
-	newChecker := advice.ForNow
+	newChecker := advice.NewCheckerForNow
 	if o.Inventoried == nil { // then only the backups say which applications there are
-		st.Swarm, newChecker = nil, advice.ForLater
+		st.Swarm, newChecker = nil, advice.NewCheckerForAfterRun
 	}
 	st.Repositories = slices.Clone(st.Repositories)
 	unread := map[string]string{}
@@ -109,9 +109,9 @@ func (o Outcome) Verdict() Verdict {
 	}
 	addDamage(&st, o.Damage)
 	c, now := cluster.Join(o.Config, &st), o.At.UTC()
-	report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(now, nil), Now: now, Unread: unread})
+	report := verdict.Judge(verdict.Input{Cluster: c, Needs: c.DueBackups.Needs(now, nil), Now: now, ReadFailures: unread})
 	checker := o.checkers.getOrStore(o.checkerKey, newChecker(plan.Input{Config: o.Config, State: &st, Now: now}))
-	return Verdict{report.WithRemedies(checker.Text), c}
+	return Verdict{report.WithRemedies(checker.ReplaceRefusedCommands), c}
 }
 
 // addBackup lists a backup in the first of its block's repositories that could be read.

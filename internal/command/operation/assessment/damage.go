@@ -19,7 +19,7 @@ type DamageLog struct {
 	ws *workspace.Workspace
 
 	mu       sync.Mutex
-	findings []repository.Finding
+	findings []repository.DamageFinding
 }
 
 // Watch changes the options of repositories, so that they report damage to the log, and wait for a storage that is
@@ -37,10 +37,10 @@ func (l *DamageLog) Watch(repositories map[string]repository.Options, interrupte
 }
 
 // add records a finding, and warns once for each node and repository.
-func (l *DamageLog) add(f repository.Finding) {
+func (l *DamageLog) add(f repository.DamageFinding) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	isReported := slices.ContainsFunc(l.findings, func(o repository.Finding) bool {
+	isReported := slices.ContainsFunc(l.findings, func(o repository.DamageFinding) bool {
 		return DamageSummary(o) == DamageSummary(f)
 	})
 	l.findings = append(l.findings, f)
@@ -51,31 +51,31 @@ func (l *DamageLog) add(f repository.Finding) {
 }
 
 // Findings returns a copy of the findings so far.
-func (l *DamageLog) Findings() []repository.Finding {
+func (l *DamageLog) Findings() []repository.DamageFinding {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.findings)
 }
 
 // DamageSummary returns a line that names the node and the repository of a finding.
-func DamageSummary(f repository.Finding) string {
+func DamageSummary(f repository.DamageFinding) string {
 	return fmt.Sprintf("Stored data of %s is damaged in repository %q", f.Node, f.Repository)
 }
 
 // DamageDetail returns the cause of a finding and what it has destroyed, without the last full stop.
-func DamageDetail(f repository.Finding) string {
+func DamageDetail(f repository.DamageFinding) string {
 	var sources []string
-	for _, d := range f.Backups {
+	for _, d := range f.DamageByBackup {
 		sources = lists.AppendNew(sources, d.Sources...)
 	}
 	slices.Sort(sources)
 	cost := "No backup has lost data"
 	if len(sources) > 0 {
-		cost = fmt.Sprintf("That affects %s in %s", words.Few(sources, 3), words.Count(len(f.Backups), "backup", "backups"))
+		cost = fmt.Sprintf("That affects %s in %s", words.Few(sources, 3), words.Count(len(f.DamageByBackup), "backup", "backups"))
 	} else if f.IsPartial {
 		cost = "No loss was found so far"
 	}
-	if f.Unrecorded != nil {
+	if f.RecordErr != nil {
 		cost += ". The damage could not be recorded in the repository"
 	}
 	if f.IsPartial {
@@ -85,7 +85,7 @@ func DamageDetail(f repository.Finding) string {
 }
 
 // addDamage marks the damaged backups in an observation that is older than the findings.
-func addDamage(st *state.State, findings []repository.Finding) {
+func addDamage(st *state.State, findings []repository.DamageFinding) {
 	for _, f := range findings {
 		r := st.Repository(f.Repository)
 		if r == nil {
@@ -93,7 +93,7 @@ func addDamage(st *state.State, findings []repository.Finding) {
 		}
 		r.Backups = slices.Clone(r.Backups)
 		for i := range r.Backups {
-			r.Backups[i].AddDamage(f.Backups[r.Backups[i].ID])
+			r.Backups[i].AddDamage(f.DamageByBackup[r.Backups[i].ID])
 		}
 	}
 }

@@ -59,9 +59,9 @@ func (a *activeRun) complete(run Run) Run {
 // newWorld returns the effects for the run's steps.
 func (a *activeRun) newWorld() *effects.World {
 	options := a.ws.Effects()
-	options.OnStored = a.planner.Observer.Census.AddStored
-	options.OnHostname = func(kept engine.KeptHostname) { a.hostnames.Add(kept) }
-	options.Schedule = func(block string) (reach.Schedule, error) {
+	options.OnBackupStored = a.planner.Observer.Census.AddStored
+	options.OnHostname = func(kept engine.DataHostnameNotice) { a.hostnames.Add(kept) }
+	options.Schedule = func(block string) (reach.ScheduleInstallation, error) {
 		return schedulespec.Content(a.ws, a.tracker.Latest, block)
 	}
 	a.assessor.Damage.Watch(options.Repositories, a.planner.Interrupts.Channel())

@@ -47,8 +47,8 @@ func (a *activeRun) compare(
 		tasks, faults = append(tasks, c.tasks...), append(faults, c.faults...)
 	}
 	if a.tracker.Latest != nil && a.ws.AsOf == "" { // replace the restore commands that the planner would refuse
-		checker := advice.ForLater(plan.Input{Config: a.ws.Config(), State: a.tracker.Latest, Now: a.ws.Now().UTC()})
-		tasks = lists.Map(tasks, checker.Hazard)
+		checker := advice.NewCheckerForAfterRun(plan.Input{Config: a.ws.Config(), State: a.tracker.Latest, Now: a.ws.Now().UTC()})
+		tasks = lists.Map(tasks, checker.ReplaceRefusedInHazard)
 	}
 	return tasks, faults
 }
@@ -66,7 +66,7 @@ type comparison struct {
 	faults []state.Debt
 }
 
-func (c *comparison) isExcluded(part string) bool { return state.NamedBy(c.excluded, part) }
+func (c *comparison) isExcluded(part string) bool { return state.AnyPatternMatches(c.excluded, part) }
 
 func (c *comparison) addTask(cause, instruction string, commands ...string) {
 	task := plan.Hazard{Code: diag.NotAsItWas, Text: words.Sentence(cause), Remedy: instruction}
@@ -81,7 +81,7 @@ func (c *comparison) recordingFaults(name, node string, compare func()) {
 	if len(texts) == 0 {
 		return
 	}
-	pending := state.Debt{Name: name, Node: node, Action: state.DebtRestored, MayBeUnhealthy: true}
+	pending := state.Debt{Name: name, Node: node, Action: state.ActionRestored, MayBeUnhealthy: true}
 	fault := state.Fault{Kind: state.FaultDefinition, Sources: []string{pending.ID()}, Node: node,
 		Text: strings.Join(texts, "\n")}
 	c.faults = append(c.faults, pending.WithFaults(fault))
@@ -99,7 +99,7 @@ func (c *comparison) compareServices(ctx context.Context) error {
 	held, live, err := c.world.Contents.Compared(ctx, c.Repository, c.Backup, "", noSecrets)
 	for _, was := range held {
 		isWanted := was.Kind == "service" && slices.Contains(c.Services, was.Name)
-		if !isWanted || c.isExcluded(was.Part()) || panels.IsSelfManaged(was.Name) {
+		if !isWanted || c.isExcluded(was.Part()) || panels.IsRedefinedByPanel(was.Name) {
 			continue
 		}
 		now := lists.Find(live, func(s state.Spec) bool { return s.Kind == was.Kind && s.Name == was.Name })
@@ -111,7 +111,7 @@ func (c *comparison) compareServices(ctx context.Context) error {
 func (c *comparison) compareService(held, live state.Spec) {
 	if live.Name == "" {
 		c.addTask("Service "+held.Name+" is gone", "Restore it", c.restoreCommand(held.Part()))
-	} else if paths := specdiff.Unrestored(held, live); len(paths) > 0 {
+	} else if paths := specdiff.DifferencesAfterRestore(held, live); len(paths) > 0 {
 		c.addTask("Service "+held.Name+" differs from the backup in "+words.Few(paths, 8), "Restore it",
 			c.restoreCommand(held.Part()))
 	}
@@ -119,17 +119,17 @@ func (c *comparison) compareService(held, live state.Spec) {
 
 func (c *comparison) compareContainers(ctx context.Context) error {
 	wanted := lists.Filter(c.Containers, func(o document.ComparedContainer) bool { return !c.isExcluded(o.Source) })
-	for _, onNode := range words.Alike(wanted, func(o document.ComparedContainer) string { return o.Node }) {
+	for _, onNode := range words.GroupBy(wanted, func(o document.ComparedContainer) string { return o.Node }) {
 		node := onNode[0].Node
 		ids := lists.Map(onNode, func(o document.ComparedContainer) string { return o.Source })
-		held, live, err := c.world.Contents.ComparedContainers(ctx, c.Repository, c.Backup, node, ids)
+		held, live, err := c.world.Contents.BackedUpAndLiveContainerSpecs(ctx, c.Repository, c.Backup, node, ids)
 		if err != nil {
 			return err
 		}
 		for i, container := range onNode {
 			c.recordingFaults(held[i].Name, node, func() { c.compareContainer(container, held[i], live[i]) })
 		}
-		detached, err := c.world.Contents.DetachedNeighbours(ctx, c.Repository, c.Backup, node, ids)
+		detached, err := c.world.Contents.LostNetworkAttachments(ctx, c.Repository, c.Backup, node, ids)
 		if err != nil {
 			return err
 		}
@@ -146,11 +146,11 @@ func (c *comparison) compareContainer(container document.ComparedContainer, held
 		return
 	}
 	var settings, updateFlags []string
-	for _, field := range specdiff.Unrestored(held, live) {
-		network, isNetwork := strings.CutPrefix(field, engine.NetworkField)
+	for _, field := range specdiff.DifferencesAfterRestore(held, live) {
+		network, isNetwork := strings.CutPrefix(field, engine.NetworkFieldPrefix)
 		_, isInLive := live.Fields[field]
 		switch {
-		case strings.HasPrefix(field, engine.UpdateField): // a restore keeps a container that was changed in place
+		case strings.HasPrefix(field, engine.UpdatableFieldPrefix): // a restore keeps a container that was changed in place
 			updateFlags = append(updateFlags, held.Fields[field].Value)
 		case !isNetwork:
 			settings = append(settings, field)
@@ -179,12 +179,12 @@ func (c *comparison) reportDetached(a state.Attachment) {
 
 func (c *comparison) compareMounts(ctx context.Context) (err error) {
 	wanted := lists.Filter(c.Mounts, func(m document.KeptMount) bool { return !c.isExcluded(m.Source) })
-	for _, onNode := range words.Alike(wanted, func(m document.KeptMount) string { return m.Node }) {
+	for _, onNode := range words.GroupBy(wanted, func(m document.KeptMount) string { return m.Node }) {
 		h, isConnected := c.ws.Host(onNode[0].Node)
 		if !isConnected {
 			continue
 		}
-		found := h.Paths(ctx, lists.Set(lists.Map(onNode, func(m document.KeptMount) string { return m.Path }))).Paths
+		found := h.InspectPaths(ctx, lists.Set(lists.Map(onNode, func(m document.KeptMount) string { return m.Path }))).Paths
 		for _, m := range onNode {
 			pathKind := lists.Find(found, func(p state.LocalPath) bool { return p.Path == m.Path }).Kind
 			err = errors.Join(err, c.compareMount(ctx, m, pathKind))
@@ -206,18 +206,18 @@ func (c *comparison) compareMount(ctx context.Context, m document.KeptMount, pat
 	case pathKind == "":
 		return fmt.Errorf("%s did not report the state of %s", m.Node, m.Path)
 	case isVacant && m.Inner != "":
-		choice := archive.NewChoice([]string{m.Inner})
+		choice := archive.NewSelection([]string{m.Inner})
 		err := planning.CountFiles(ctx, c.ws, workspace.BackupRef{Repository: c.Repository, ID: c.Backup}, m.Source, choice)
 		if choice.Files > 0 {
 			addTask(m.Path+" on "+m.Node+" is missing or an empty directory, unlike in the backup",
 				state.DataDirectory+"."+m.Path)
-		} else if !errors.As(err, new(*archive.MissingError)) {
+		} else if !errors.As(err, new(*archive.MissingPathsError)) {
 			return err
 		}
 	case isVacant:
 		addTask(m.Source+" is empty, unlike in the backup", m.Source)
 	case m.Volume != "":
-		created, err := c.world.Contents.VolumeCreated(ctx, m.Node, m.Volume)
+		created, err := c.world.Contents.VolumeCreationTime(ctx, m.Node, m.Volume)
 		if created.After(m.ReadAt) {
 			addTask(m.Source+" was recreated after the backup, so its data differs", m.Source)
 		}

@@ -53,7 +53,7 @@ func TestComparedContainer(t *testing.T) {
 		"NetworkSettings": {"Networks": {"back": {"Aliases": ["db", "aaaaaaaaaaaa"]}}}}`
 	const differs = "Container wiki differs from the backup in %s. requeen apply -restore=B -only=container.wiki@m1"
 	const updated = "Container wiki differs from the backup in its restart policy or limits. docker update %s wiki"
-	spec := func(text string) state.Spec { return engine.Definition{Container: []byte(text)}.Spec("wiki") }
+	spec := func(text string) state.Spec { return engine.Definition{Container: []byte(text)}.ComparableSpec("wiki") }
 	for _, c := range []struct{ was, is, want string }{
 		{"aaaaaaaaaaaa", "bbbbbbbbbbbb", ""},
 		{"sha256:1", "sha256:2", ""},

@@ -132,7 +132,7 @@ func (c *confirmation) compareWithNewPlan(ctx context.Context, seen *state.State
 	if seen.Swarm == nil || saved.Request == nil || review.HasOnlyRoutineSteps(saved) {
 		return nil
 	}
-	reviewed, basis := review.Of(saved), c.prior.Basis
+	reviewed, basis := review.EffectsOf(saved), c.prior.Basis
 	basis.Known = c.tracker.Knowledge
 	current, known, err := c.planner.Replan(ctx, basis, saved, reviewed)
 	c.tracker.Knowledge = known
@@ -140,18 +140,18 @@ func (c *confirmation) compareWithNewPlan(ctx context.Context, seen *state.State
 		return err
 	}
 	hasBegun := isResumed || c.isRecorded(seen)
-	now := review.Of(current)
-	now.Interruptions = review.FollowingInterruptions(saved, current)
-	if mayHaveActed := isResumed || hasBegun && !now.Includes(reviewed); mayHaveActed {
-		now = review.Continued(reviewed, now)
+	now := review.EffectsOf(current)
+	now.Interruptions = review.InterruptionsOfFollowUpBackups(saved, current)
+	if mayHaveActed := isResumed || hasBegun && !now.IncludesChangesOf(reviewed); mayHaveActed {
+		now = review.EffectsOfResumedPlan(reviewed, now)
 	}
 	if differences := review.Compare(reviewed, now); len(differences) > 0 {
-		differences = append(review.NewObstacles(reviewed, current), differences...)
+		differences = append(review.DescribeNewUnmetGoals(reviewed, current), differences...)
 		return &apply.StaleError{Begun: isResumed, Changes: lists.Map(differences, func(text string) plan.Change {
 			return plan.Change{Kind: stale.EffectsChanged, Text: text, Remedy: diag.Remedy(diag.PlanStale)}
 		})}
 	}
-	c.dropped = review.DroppedSteps(saved, current)
+	c.dropped = review.ObsoleteStepIDs(saved, current)
 	if hasBegun { // a new plan may also lack a step that is half done
 		c.dropped = lists.Filter(c.dropped, func(id int) bool {
 			return c.isRecorded(seen) && slices.Contains(seen.Swarm.Record.Applied.DroppedSteps, id)

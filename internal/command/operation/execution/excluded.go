@@ -27,12 +27,12 @@ func ExcludedPatterns(c *cluster.Cluster, aside restore.Aside) (patterns []strin
 		// The path also identifies a volume that was filled from another one.
 		isVolume := s.Volume != "" && isOnNode && strings.HasSuffix(aside.Place, "/"+s.Volume+"/_data")
 		switch {
-		case isVolume || strings.HasSuffix(aside.Restore, "."+state.SourceKey(s.ID())):
+		case isVolume || strings.HasSuffix(aside.Restore, "."+state.SourceKeyOnHost(s.ID())):
 			isInUse = true
 			patterns = append(patterns, s.Exclude...)
-		case top != "" && (isOnNode || s.Shared) && state.Within(aside.Place, top):
+		case top != "" && (isOnNode || s.Shared) && state.IsPathWithin(aside.Place, top):
 			isInUse = true
-			patterns = append(patterns, host.PatternsBelow(s.Exclude, strings.TrimPrefix(aside.Place, top))...)
+			patterns = append(patterns, host.ExcludePatternsForSubdirectory(s.Exclude, strings.TrimPrefix(aside.Place, top))...)
 		}
 	}
 	if isInUse {

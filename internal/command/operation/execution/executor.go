@@ -151,5 +151,5 @@ func WithProbesFor(ctx context.Context, p *plan.Plan) context.Context {
 	if slices.ContainsFunc(p.Steps, changesHost) {
 		return ctx
 	}
-	return host.WithWorkerProbes(ctx)
+	return host.WithCachedWorkerProbes(ctx)
 }

@@ -18,7 +18,7 @@ type HostnameTasks struct {
 }
 
 // Add adds the task for one hostname. It implements reach.Options.OnHostname.
-func (h *HostnameTasks) Add(kept engine.KeptHostname) {
+func (h *HostnameTasks) Add(kept engine.DataHostnameNotice) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tasks = append(h.tasks, HostnameTask(kept))
@@ -33,23 +33,23 @@ func (h *HostnameTasks) Tasks() []plan.Hazard {
 
 // HostnameTask returns the task of making a restored hostname permanent. If the hostname could not be set, the task is of
 // the kind that fails the command.
-func HostnameTask(kept engine.KeptHostname) plan.Hazard {
+func HostnameTask(kept engine.DataHostnameNotice) plan.Hazard {
 	switch {
-	case kept.Fixed != "":
+	case kept.ConfiguredHostname != "":
 		return plan.Hazard{Code: diag.NotAsItWas,
 			Text: fmt.Sprintf("%s has the hostname %s, and can't find its data, which is stored under the hostname %s.",
-				kept.Name, kept.Fixed, kept.Hostname),
+				kept.WorkloadName, kept.ConfiguredHostname, kept.Hostname),
 			Remedy: fmt.Sprintf("Set hostname: '%s' in its stack file, Compose file or panel, and redeploy it.",
 				kept.Hostname),
 		}.AsTask(document.TaskMissing)
 	case kept.Hostname == "":
 		return plan.Hazard{Code: diag.NotAsItWas,
-			Text:   "The tasks of " + kept.Name + " can't find their data, which is stored under their former hostnames.",
+			Text:   "The tasks of " + kept.WorkloadName + " can't find their data, which is stored under their former hostnames.",
 			Remedy: "Deploy one service for each folder NAME@HOSTNAME in that data, with that hostname.",
 		}.AsTask(document.TaskMissing)
 	}
 	return plan.Hazard{Code: diag.ServiceAdapted,
-		Text: kept.Name + " was given its former hostname, because its data is stored under that name. " +
+		Text: kept.WorkloadName + " was given its former hostname, because its data is stored under that name. " +
 			"Its next deployment would start without the data.",
 		Remedy: fmt.Sprintf("Set hostname: '%s' in its stack file, Compose file or panel.", kept.Hostname),
 	}.AsTask(document.TaskRequired)

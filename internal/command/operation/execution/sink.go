@@ -15,7 +15,7 @@ import (
 // line with the version.
 func NewSink(ws *workspace.Workspace, p *plan.Plan) apply.Sink {
 	if ws.JSON {
-		_ = terminal.WriteLines(ws.Out, view.NewVersionLine("apply", ws.Version, ws.Now()))
+		_ = terminal.WriteJSONLines(ws.Out, view.NewVersionLine("apply", ws.Version, ws.Now()))
 		return SinkFunc(func(e apply.Event) { WriteEventLine(ws.Out, e) })
 	}
 	return newView(ws, p)
@@ -57,5 +57,5 @@ type EventLine struct {
 
 // WriteEventLine writes an event as a JSON line without secrets. It ignores a closed output, which must not end a run.
 func WriteEventLine(out io.Writer, e apply.Event) {
-	_ = terminal.WriteReviewed(out, EventLine{view.LinesVersion, e})
+	_ = terminal.WriteRedactedJSONLines(out, EventLine{view.LinesVersion, e})
 }

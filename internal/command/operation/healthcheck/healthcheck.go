@@ -73,7 +73,7 @@ type Result struct {
 
 // Check judges the applications after a command's runs, and updates the state record.
 func (c *Checker) Check(ctx context.Context, progress execution.Progress, options Options) Result {
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	k := &check{
 		Checker:      c,
@@ -143,7 +143,7 @@ const noticeDelay = 10 * time.Second
 // judgeUntilSteady judges the applications once a second, until the findings are steady or the service timeout has passed.
 func (k *check) judgeUntilSteady(ctx context.Context) (last judgement, err error) {
 	for _, id := range k.runs.awaited {
-		k.watch.Trust(id)
+		k.watch.SkipUptimeWait(id)
 	}
 	began, lastNamed := time.Now(), ""
 	deadline := began.Add(cmp.Or(cluster.RecoveryRules(k.ws.Config()).ServiceTimeout, schema.DefaultServiceTimeout))
@@ -181,7 +181,7 @@ func (k *check) isUnsteady(f health.Finding) bool {
 func Subjects(findings []health.Finding) string {
 	names := lists.Map(findings, health.Finding.Subject)
 	for i := 1; i < len(names); i++ {
-		names[i] = health.MidSentence(names[i])
+		names[i] = health.SubjectMidSentence(names[i])
 	}
 	return words.Few(names, 8)
 }
@@ -190,12 +190,12 @@ func Subjects(findings []health.Finding) string {
 // whether there were any.
 func (k *check) restartAbandoned(ctx context.Context, j judgement) (found bool) {
 	for _, f := range j.findings {
-		if f.IsInOtherHands || !slices.Contains(k.runs.mayRestart, f.Name) || !k.watch.NeedsForce(j.observed, f) {
+		if f.IsInOtherHands || !slices.Contains(k.runs.mayRestart, f.Name) || !k.watch.NeedsForcedUpdate(j.observed, f) {
 			continue
 		}
 		found = true
 		k.ws.Noticef("The swarm no longer tries to start %s, so requeen replaces its tasks.\n", f.Name)
-		if err := k.ws.NewWorld(k.ws.Effects()).Shapes.ForceTasks(ctx, j.observed, f.Name); err != nil {
+		if err := k.ws.NewWorld(k.ws.Effects()).Shapes.RestartServiceTasks(ctx, j.observed, f.Name); err != nil {
 			k.ws.Warn("The tasks of "+f.Name+" can't be replaced", err)
 		}
 	}
@@ -238,7 +238,7 @@ func (k *check) isInventoryEnough() bool {
 
 // expected returns what the applications of an observation are judged by.
 func (k *check) expected(ctx context.Context, st *state.State) health.Expected {
-	expected := forecast.Expected(k.join(st))
+	expected := forecast.HealthExpectations(k.join(st))
 	if st.Swarm.Lock != nil && st.Swarm.Lock.Owner == locking.Owner() {
 		expected.ActiveRun = ""
 	}
@@ -249,7 +249,7 @@ func (k *check) expected(ctx context.Context, st *state.State) health.Expected {
 
 // JudgeOnce observes the swarm once, and judges some services and containers that should run. It records nothing.
 func (c *Checker) JudgeOnce(ctx context.Context, workloads []state.Debt) ([]health.Finding, error) {
-	st, err := c.observer.Observe(host.WithRecentProbes(ctx), observe.Options{})
+	st, err := c.observer.Observe(host.WithCachedProbes(ctx), observe.Options{})
 	if err != nil || st.Swarm == nil {
 		return nil, cmp.Or(err, apply.ErrNoManager)
 	}

@@ -32,7 +32,7 @@ func summariseRuns(progress execution.Progress) runFacts {
 	facts := runFacts{hasRunSteps: progress.HasRunSteps()}
 	for _, run := range progress.Runs {
 		for _, pending := range run.Unrecorded {
-			facts.unrecorded = health.Merge(&facts.unrecorded, pending)
+			facts.unrecorded = health.MergePendingChecks(&facts.unrecorded, pending)
 		}
 		if run.Purpose == execution.ForSupport {
 			continue
@@ -61,12 +61,12 @@ func (k *check) amend(recorded state.Owed) state.Owed {
 	recorded.Reverted = lists.Filter(recorded.Reverted, func(part state.RevertedPart) bool {
 		return !slices.Contains(k.runs.upToDate, part.ID)
 	})
-	pending := health.Merge(&recorded, k.runs.unrecorded)
-	pending = health.Merge(&pending, state.Owed{GivenUp: k.options.GivenUp})
+	pending := health.MergePendingChecks(&recorded, k.runs.unrecorded)
+	pending = health.MergePendingChecks(&pending, state.Owed{GivenUp: k.options.GivenUp})
 	request := k.options.Request
 	pending.Debts = lists.Filter(pending.Debts, func(d state.Debt) bool {
 		isContainer := d.Node != ""
-		isExcluded := isContainer && request.Restore == "" && state.NamedBy(request.Exclude, d.ID())
+		isExcluded := isContainer && request.Restore == "" && state.AnyPatternMatches(request.Exclude, d.ID())
 		isAccepted := slices.Contains(k.recorder.Approvals.Codes, diag.ServicesDown+":"+d.ID())
 		return !isExcluded && !isAccepted
 	})
@@ -78,7 +78,7 @@ func (k *check) record(ctx context.Context, j judgement) error {
 	c := k.join(j.observed)
 	k.acceptedData = lists.Filter(k.acceptedData, func(id string) bool { // a task that does not run has no copy to accept
 		return !slices.ContainsFunc(c.Homes.All(), func(h cluster.Home) bool {
-			return h.ID == id && len(h.Away)+len(h.Faulty) > 0
+			return h.ID == id && len(h.MisplacedHosts)+len(h.FaultyDirectories) > 0
 		})
 	})
 	err := k.recorder.Persist(ctx, j.observed, func(record *statemgr.Record) {
@@ -86,7 +86,7 @@ func (k *check) record(ctx context.Context, j judgement) error {
 		if !recording.ReplaceHomes(record, c) {
 			expected.GivenUp = nil // so they stay given up until a later run records their homes
 		}
-		left := health.Settle(k.amend(record.Pending), expected, j.findings)
+		left := health.RemovePassedChecks(k.amend(record.Pending), expected, j.findings)
 		left.Reverted = lists.Filter(left.Reverted, func(part state.RevertedPart) bool {
 			return !c.History.HasBackupSinceRestore(part, k.ws.Now())
 		})
@@ -99,7 +99,7 @@ func (k *check) record(ctx context.Context, j judgement) error {
 	if err != nil || k.options.IsUnattended {
 		return err
 	}
-	if problem := c.Homes.UnconfirmedProblem(); problem != nil {
+	if problem := c.Homes.UnconfirmedHomesProblem(); problem != nil {
 		return recording.UnusableError(problem)
 	}
 	return nil

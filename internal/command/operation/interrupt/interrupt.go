@@ -90,7 +90,7 @@ func (h *Handler) Sleep(ctx context.Context, duration time.Duration) error {
 	if err := h.Err(); err != nil {
 		return err
 	}
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	return wait.Sleep(ctx, duration)
 }

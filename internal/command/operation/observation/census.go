@@ -116,11 +116,11 @@ func (c *Census) addLosses(saved map[string]census.History, observed []state.Rep
 	for i, r := range observed {
 		history, isCounted := saved[r.Name]
 		if isCounted && r.Looked == state.Present {
-			history = history.Next(&r, c.keepRules(), c.ws.Now())
+			history = history.WithListing(&r, c.keepRules(), c.ws.Now())
 			c.unsaved[r.Name] = unsavedCensus{history, r}
 		}
 		if len(history) > 0 {
-			observed[i].Lost = history[0].Lost()
+			observed[i].Lost = history[0].VanishedBackups()
 		}
 	}
 }
@@ -178,7 +178,7 @@ func (c *Census) Begin(ctx context.Context, repo *repository.Repository) {
 	saved := c.read()[repo.Name()]
 	if backups, absences, err := repo.ListWithAbsences(ctx); err == nil {
 		listed := &state.Repository{Backups: backups, Absences: absences}
-		_ = c.write(repo.Name(), saved.Next(listed, c.keepRules(), c.ws.Now()))
+		_ = c.write(repo.Name(), saved.WithListing(listed, c.keepRules(), c.ws.Now()))
 	}
 }
 
@@ -196,7 +196,7 @@ func (c *Census) MarkNewLosses(ctx context.Context) {
 
 // markNewLoss marks a repository's data as suspect, once, if it has a loss without a note. The caller holds c.mu.
 func (c *Census) markNewLoss(ctx context.Context, pending unsavedCensus) error {
-	hasNewLoss := slices.ContainsFunc(pending.history[0].Lost(), func(lost state.Absence) bool {
+	hasNewLoss := slices.ContainsFunc(pending.history[0].VanishedBackups(), func(lost state.Absence) bool {
 		return !slices.ContainsFunc(pending.seen.Absences, func(note state.Absence) bool { return note.ID == lost.ID })
 	})
 	declared := c.ws.Config().Repository(pending.seen.Name)
@@ -211,14 +211,14 @@ func (c *Census) markNewLoss(ctx context.Context, pending unsavedCensus) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(repo.Suspect(ctx), repo.Close())
+	err = errors.Join(repo.MarkResticRepositoriesSuspect(ctx), repo.Close())
 	c.isMarked[declared.Name] = err == nil
 	return err
 }
 
 // noteLosses updates a repository's notes on its missing backups, and reports whether it has accepted a loss.
 func (c *Census) noteLosses(ctx context.Context, pending unsavedCensus, options SaveOptions) (bool, error) {
-	name, lost := pending.seen.Name, pending.history[0].Lost()
+	name, lost := pending.seen.Name, pending.history[0].VanishedBackups()
 	if len(lost)+len(pending.seen.Absences) == 0 || options.IsLocalOnly {
 		return false, nil
 	}

@@ -41,7 +41,7 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 	id := func(i int) string { return fmt.Sprintf("20260201T000000Z-%06d", i) }
 	manifest := func(i int) string { return filepath.Join(dir, "prod", id(i), "manifest.json") }
 	observeNow := func() state.Repository {
-		observed := observe.Repositories(ctx, n.Config(), observe.Options{SeenRepositories: catalog.SeenRepositories(n.Journal)})
+		observed := observe.Repositories(ctx, n.Config(), observe.Options{SeenRepositories: catalog.SeenRepositoriesDir(n.Journal)})
 		observer.Census.AddLosses(observed)
 		known = observation.WithInventory(n, &state.State{Repositories: observed})
 		return observed[0]
@@ -62,10 +62,10 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 	}
 	night(1, "", true)
 	night(2, "", true)
-	repo.NoteRemoval(ctx, id(1), state.AbsenceRemoved, repo.Remove(ctx, id(1)))
+	repo.RecordBackupRemoval(ctx, id(1), state.AbsenceRemoved, repo.Remove(ctx, id(1)))
 	night(3, "", true)
 
-	repo.NoteRemoval(ctx, id(2), state.AbsenceRemoved, errors.New("refused"))
+	repo.RecordBackupRemoval(ctx, id(2), state.AbsenceRemoved, errors.New("refused"))
 	whole, err := os.ReadFile(manifest(2))
 	check(err, os.WriteFile(manifest(2), []byte("garbage"), 0o600))
 	mark := filepath.Join(dir, "prod.restic", "node-m1.00000000."+id(0), "requeen-suspect")
@@ -88,7 +88,7 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 	night(6, "At least 4 backups have"+alarm, false)
 	night(7, "", false)
 	check(os.Rename(dir, dir+".away"), os.Mkdir(dir, 0o700))
-	device, err := filepath.Glob(filepath.Join(catalog.SeenRepositories(n.Journal), ".*"))
+	device, err := filepath.Glob(filepath.Join(catalog.SeenRepositoriesDir(n.Journal), ".*"))
 	check(err, os.WriteFile(device[0], []byte("0 2"), 0o600)) // a real disk is another device
 	if r := observeNow(); r.Looked == state.Present || len(r.Lost) != 4 {
 		t.Errorf("while the disk is not mounted: %+v", r)
@@ -105,7 +105,7 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 	night(8, allClear, true)
 
 	for i := range 110 {
-		repo.NoteRemoval(ctx, id(100+i), state.AbsencePruned, nil)
+		repo.RecordBackupRemoval(ctx, id(100+i), state.AbsencePruned, nil)
 	}
 	night(9, "", true)
 	if notes := observeNow().Absences; len(notes) != 100+4 {

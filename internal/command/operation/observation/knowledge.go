@@ -95,7 +95,7 @@ func (t *Tracker) Observe(ctx context.Context) (*state.State, error) {
 
 // ObserveEngines is like Observe, but reuses the hosts' recent probes.
 func (t *Tracker) ObserveEngines(ctx context.Context) (*state.State, error) {
-	return t.Observe(host.WithRecentProbes(ctx))
+	return t.Observe(host.WithCachedProbes(ctx))
 }
 
 // ObserveStorage is like Observe, but also reads the hosts' volumes, images and directories.
@@ -130,7 +130,7 @@ func WithGivenUp(st *state.State, dataIDs []string) *state.State {
 	if len(dataIDs) == 0 || st == nil || st.Swarm == nil {
 		return st
 	}
-	return WithPendingChecks(st, health.Merge(st.Swarm.Owed, state.Owed{GivenUp: dataIDs}))
+	return WithPendingChecks(st, health.MergePendingChecks(st.Swarm.Owed, state.Owed{GivenUp: dataIDs}))
 }
 
 // UndoBackup returns the backup that was made before a rollback, or nil if the newest observation lists none.
@@ -140,7 +140,7 @@ func (k Knowledge) UndoBackup(rollback *plan.Rollback) *state.Backup {
 	}
 	undoesIt := func(b *state.Backup) bool { return b.IsUndo() && b.Pinned.UndoneRollback() == rollback.ID }
 	for _, repo := range k.Latest.Repositories {
-		if b := lists.Pointer(repo.Backups, undoesIt); b != nil {
+		if b := lists.FindPointer(repo.Backups, undoesIt); b != nil {
 			return b
 		}
 	}

@@ -45,7 +45,7 @@ func (o *Observer) Observe(ctx context.Context, options observe.Options) (*state
 	ws := o.ws
 	options.Now, options.OpenStore = ws.Now, ws.OpenStore
 	options.Manifests, options.Upkeep, options.Drilled = &ws.Manifests, ws.Upkeep, ws.Drilled()
-	options.SeenRepositories = catalog.SeenRepositories(ws.JournalRoot())
+	options.SeenRepositories = catalog.SeenRepositoriesDir(ws.JournalRoot())
 	options.DataRoots, options.Slow, options.Deaf = maps.Clone(o.dataRoots), o.reportSlowHost, &o.unresponsiveEngines
 	earlierCensus := o.Census.read()
 	st, err := observe.Read(ctx, ws.Config(), ws.Pool(), options)
@@ -60,7 +60,7 @@ func (o *Observer) Observe(ctx context.Context, options observe.Options) (*state
 	o.tasks.addTo(st)
 	o.rememberDataRoots(st)
 	isSwarmLost := st.Swarm == nil && slices.ContainsFunc(st.Hosts, IsNewHost)
-	if isSwarmLost || slices.ContainsFunc(st.Repositories, catalog.LooksEmptied) {
+	if isSwarmLost || slices.ContainsFunc(st.Repositories, catalog.MayHaveLostBackups) {
 		ws.SuggestAsOfOnce(ctx)
 	}
 	o.Census.addLosses(earlierCensus, st.Repositories)
@@ -78,7 +78,7 @@ func (o *Observer) Refresh(ctx context.Context, known Knowledge, options observe
 // ObserveRepositories reads only the repositories, and contacts no host.
 func (o *Observer) ObserveRepositories(ctx context.Context) []state.Repository {
 	return observe.Repositories(ctx, o.ws.Config(), observe.Options{Now: o.ws.Now, OpenStore: o.ws.OpenStore,
-		SeenRepositories: catalog.SeenRepositories(o.ws.JournalRoot()), Manifests: &o.ws.Manifests})
+		SeenRepositories: catalog.SeenRepositoriesDir(o.ws.JournalRoot()), Manifests: &o.ws.Manifests})
 }
 
 // IsNewHost reports whether a host was reached, is in no swarm, and has no state of one on its disk.
@@ -107,7 +107,7 @@ func (o *Observer) rememberDataRoots(st *state.State) {
 // ReportUncheckedHosts prints the hosts on which leftovers could not be looked for, and reports whether there are any.
 // If nodes is not empty, only those count.
 func ReportUncheckedHosts(ws *workspace.Workspace, st *state.State, nodes []string) bool {
-	var unchecked []words.OfNode
+	var unchecked []words.NodeMessage
 	for _, h := range st.Hosts {
 		isSelected := len(nodes) == 0 || slices.Contains(nodes, h.Name)
 		if h.Target == "none" || !isSelected {
@@ -125,9 +125,9 @@ func ReportUncheckedHosts(ws *workspace.Workspace, st *state.State, nodes []stri
 		if h.Problem != nil {
 			text = h.Problem.Text
 		}
-		unchecked = append(unchecked, words.OfNode{Node: h.Name, Text: h.Name + " could not be checked: " + text})
+		unchecked = append(unchecked, words.NodeMessage{Node: h.Name, Text: h.Name + " could not be checked: " + text})
 	}
-	for _, text := range words.Once(unchecked) {
+	for _, text := range words.MergeNodeMessages(unchecked) {
 		fmt.Fprintln(ws.Err, words.Sentence(text))
 	}
 	return len(unchecked) > 0

@@ -16,7 +16,7 @@ import (
 func AddRestoredTableNames(ctx context.Context, ws *workspace.Workspace, p *plan.Plan, st *state.State) (hasChanged bool) {
 	for _, step := range lists.Filter(p.Steps, plan.Step.RestoresSource) {
 		b := workspace.BackupRef{Repository: step.Repository, ID: step.DataRestore.Backup}.In(st)
-		source, _ := state.SplitRenamed(step.DataRestore.Kind + "." + step.DataRestore.Name)
+		source, _ := state.SplitRenamedSource(step.DataRestore.Kind + "." + step.DataRestore.Name)
 		if b == nil || !b.Holds(source) || !b.Source(source).HasLostRows() {
 			continue
 		}

@@ -128,7 +128,7 @@ func (b *builder) tryLogin(
 		return lack
 	}
 	target, _ := schedulespec.SFTPTarget(b.ws.Config().Repository(name))
-	asRoot, err := h.TrySFTP(ctx, target)
+	asRoot, err := h.TrySFTPLogin(ctx, target)
 	switch {
 	case err != nil || asRoot.Failure == "": // a host that fails has a finding of its own
 		return lack
@@ -153,11 +153,11 @@ func (b *builder) tryLogin(
 			"Otherwise the run prints the key, and you must add it by hand."
 		return lack
 	}
-	if asRoot.Answered {
+	if asRoot.IsReachable {
 		return lack
 	}
-	resolved, err := h.TrySFTP(ctx, ssh.Target{Host: login.Host, User: login.User, Port: login.Port})
-	if err == nil && !resolved.Answered {
+	resolved, err := h.TrySFTPLogin(ctx, ssh.Target{Host: login.Host, User: login.User, Port: login.Port})
+	if err == nil && !resolved.IsReachable {
 		lack.Reason = resolved.Failure
 		lack.Remedy = "Let that host reach port " + strconv.Itoa(login.Port) + " of " + login.Host + "."
 	}

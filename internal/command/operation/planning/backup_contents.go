@@ -45,7 +45,7 @@ func (b *builder) decryptRecoveryBackup(ctx context.Context, p *plan.Plan, st *s
 	if specs != nil {
 		b.backupSpecs[ref] = specs
 	}
-	state.MarkServers(opening.Applications(), st.ServerNames())
+	state.MarkDatabaseServers(opening.Applications(), st.ServerNames())
 	openings[ref], backup.Opening = opening, opening
 	if opening.Store == nil {
 		st.Parts = nil // they were compared with this backup, and the next plan may choose another
@@ -173,15 +173,15 @@ func lastCompleteBefore(backups []state.Backup, b *state.Backup) (last *state.Ba
 func (b *builder) addContainerChanges(ctx context.Context, backup *state.Backup, parts *state.Parts) {
 	parts.ContainerChanges = map[string][]string{}
 	wanted := lists.Filter(backup.Containers, func(c state.BackupContainer) bool {
-		return state.NamedBy(b.request.Only, "application."+c.Application) || slices.Contains(backup.ServerNames(), c.Name)
+		return state.AnyPatternMatches(b.request.Only, "application."+c.Application) || slices.Contains(backup.ServerNames(), c.Name)
 	})
 	reader := b.ws.SharedWorld().Contents
-	for _, onNode := range words.Alike(wanted, func(c state.BackupContainer) string { return c.Node }) {
+	for _, onNode := range words.GroupBy(wanted, func(c state.BackupContainer) string { return c.Node }) {
 		ids := lists.Map(onNode, state.BackupContainer.ID)
-		held, live, _ := reader.ComparedContainers(ctx, parts.Repository, backup.ID, onNode[0].Node, ids)
+		held, live, _ := reader.BackedUpAndLiveContainerSpecs(ctx, parts.Repository, backup.ID, onNode[0].Node, ids)
 		for i := range live {
 			if live[i].Name != "" {
-				parts.ContainerChanges[ids[i]] = specdiff.Paths(held[i], live[i])
+				parts.ContainerChanges[ids[i]] = specdiff.DifferingPaths(held[i], live[i])
 			}
 		}
 	}
@@ -189,7 +189,7 @@ func (b *builder) addContainerChanges(ctx context.Context, backup *state.Backup,
 
 // findChosenFiles looks up the files of -files in their backup, and reports whether st has changed.
 func (b *builder) findChosenFiles(ctx context.Context, p *plan.Plan, st *state.State) bool {
-	step := lists.Pointer(p.Steps, func(step *plan.Step) bool {
+	step := lists.FindPointer(p.Steps, func(step *plan.Step) bool {
 		return step.Kind == plan.RestoreFiles && len(step.DataRestore.Routes) == 0
 	})
 	if step == nil || len(st.Chosen) > 0 {
@@ -197,11 +197,11 @@ func (b *builder) findChosenFiles(ctx context.Context, p *plan.Plan, st *state.S
 	}
 	r := step.DataRestore
 	b.noticef("Looking for the files in backup %s …\n", r.Backup)
-	choice := archive.NewChoice(r.Paths)
+	choice := archive.NewSelection(r.Paths)
 	err := CountFiles(ctx, b.ws, workspace.BackupRef{Repository: step.Repository, ID: r.Backup}, r.Kind+"."+r.Name, choice)
 	chosen := state.ChosenFiles{Backup: r.Backup, Files: choice.Files, Bytes: choice.Bytes}
-	var missing *archive.MissingError
-	var unlinked *archive.UnlinkedError
+	var missing *archive.MissingPathsError
+	var unlinked *archive.HardLinkTargetError
 	switch {
 	case errors.As(err, &missing):
 		chosen.Missing = missing.Paths
@@ -209,7 +209,7 @@ func (b *builder) findChosenFiles(ctx context.Context, p *plan.Plan, st *state.S
 		chosen.Link, chosen.LinkTarget = unlinked.Path, unlinked.Target
 	case err != nil:
 		chosen.Problem = &state.Problem{Text: err.Error()}
-		if ds := terminal.Explain(err); len(ds) > 0 {
+		if ds := terminal.ErrorDiagnostics(err); len(ds) > 0 {
 			text := strings.TrimSpace(words.Sentence(ds[0].Summary) + " " + ds[0].Detail)
 			chosen.Problem = &state.Problem{Code: ds[0].Code, Text: text, Remedy: ds[0].Remedy}
 		}
@@ -220,7 +220,7 @@ func (b *builder) findChosenFiles(ctx context.Context, p *plan.Plan, st *state.S
 
 // CountFiles reads one source of a backup, and adds the number and the size of the chosen files to choice.
 func CountFiles(
-	ctx context.Context, ws *workspace.Workspace, ref workspace.BackupRef, source string, choice *archive.Choice,
+	ctx context.Context, ws *workspace.Workspace, ref workspace.BackupRef, source string, choice *archive.Selection,
 ) error {
 	repo, err := ws.OpenRepository(ctx, *ws.Config().Repository(ref.Repository))
 	if err != nil {
@@ -235,7 +235,7 @@ func CountFiles(
 	if err != nil {
 		return err
 	}
-	return repo.WithSalvage(ws.NewSalvage(ws.Config().Repositories)).CopyChosen(ctx, b.ID, *held, choice, nil)
+	return repo.WithSalvage(ws.NewSalvage(ws.Config().Repositories)).WriteSelectedFiles(ctx, b.ID, *held, choice, nil)
 }
 
 // findOwnedPaths answers a plan's queries for the applications' paths in shared directories, and reports whether st has
@@ -245,7 +245,7 @@ func (b *builder) findOwnedPaths(ctx context.Context, p *plan.Plan, st *state.St
 		return false
 	}
 	for _, query := range p.OwnedQueries {
-		paths, err := b.ws.SharedWorld().Contents.OwnedPaths(ctx, query, st.Host(query.Node).Storage)
+		paths, err := b.ws.SharedWorld().Contents.RestorableApplicationPaths(ctx, query, st.Host(query.Node).Storage)
 		answer := state.OwnedAnswer{OwnedQuery: query, Paths: paths}
 		if err != nil {
 			answer.Problem = &state.Problem{Text: workspace.DescribeError(err)}

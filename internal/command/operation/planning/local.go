@@ -159,13 +159,13 @@ func FindHelpers(st *state.State) (found []string, missing map[string]plan.Helpe
 			systems = append(systems, s.Helpers...)
 		}
 	}
-	helpers := host.NewHelpers(os.Getenv("RQ_HELPER"))
+	helpers := host.NewHelperFinder(os.Getenv("RQ_HELPER"))
 	found, missing = []string{}, map[string]plan.HelperLack{}
 	for _, system := range lists.Set(systems) {
 		if system == "" {
 			continue
 		}
-		if lack := helpers.Lack(system); lack != nil {
+		if lack := helpers.CheckAvailable(system); lack != nil {
 			missing[system] = plan.HelperLack{Reason: lack.Reason(), Remedy: lack.Remedy()}
 		} else {
 			found = append(found, system)

@@ -74,7 +74,7 @@ func beginsAsPlan(file string) bool {
 	}
 	defer f.Close()
 	head, err := io.ReadAll(io.LimitReader(f, 4096))
-	return err != nil || bytes.Contains(savedtext.Plain(head), []byte(`"planned_at"`))
+	return err != nil || bytes.Contains(savedtext.ToUTF8(head), []byte(`"planned_at"`))
 }
 
 // namesBackup reports whether an argument is a backup's ID, or "latest".

@@ -115,7 +115,7 @@ func (b *builder) planToRun(ctx context.Context) (*plan.Plan, error) {
 	if err := b.Interrupts.Err(); err != nil {
 		return nil, err
 	}
-	ctx, stop := terminal.Interruptible(ctx)
+	ctx, stop := terminal.CancelOnInterrupt(ctx)
 	defer stop()
 	p, err := b.plan(ctx)
 	if err := cmp.Or(err, ctx.Err()); err != nil {
@@ -332,7 +332,7 @@ func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
 		advice.CheckPlan(in, p)
 	}
 	if b.isForReview() {
-		p.IfLost = loss.Changes(in, LocalNode(b.ws.Config(), st), p)
+		p.IfLost = loss.ChangedByPlan(in, LocalNode(b.ws.Config(), st), p)
 	}
 	return p, nil
 }

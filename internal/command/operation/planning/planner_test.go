@@ -40,7 +40,7 @@ func TestPlanOfFileIsThatOfTheLook(t *testing.T) {
 		}
 		t.Run(c.Name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "observed.json")
-			if err := statefile.Write(file, observe.Recorded(c.State), "0.1.0"); err != nil {
+			if err := statefile.Write(file, observe.RedactSecrets(c.State), "0.1.0"); err != nil {
 				t.Fatal(err)
 			}
 			t.Chdir(c.Dir)
@@ -107,7 +107,7 @@ func TestAHiddenLabelIsPlannedRight(t *testing.T) {
 				swarm.Nodes[i].Labels = map[bool]map[string]string{true: c.now, false: c.before}[n.Ready()]
 			}
 		}
-		read, err := observe.Declared(s.Config(), observe.Recorded(&st))
+		read, err := observe.Declared(s.Config(), observe.RedactSecrets(&st))
 		if err != nil {
 			t.Fatal(err)
 		}

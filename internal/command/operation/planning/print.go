@@ -40,7 +40,7 @@ func (p *Planner) PrintPreview(encoded Encoded, seen *state.State, preview Previ
 		if diff != nil {
 			extra = append(extra, diff.Lines(shown.PlannedAt)...)
 		}
-		return terminal.WriteReviewed(ws.Out, view.PlanLines(shown, encoded.Digest, extra...)...)
+		return terminal.WriteRedactedJSONLines(ws.Out, view.PlanLines(shown, encoded.Digest, extra...)...)
 	}
 	printRecorded(ws)
 	if diff != nil {
@@ -49,7 +49,7 @@ func (p *Planner) PrintPreview(encoded Encoded, seen *state.State, preview Previ
 	screen := ws.Screen(ws.Out)
 	screen.IsBackupRun, screen.Next, screen.Interrupted = ws.BackupBlock != "", preview.NextStep, preview.Interrupted
 	if shown.Recovery != nil && ws.Pool() != nil && seen != nil {
-		screen.Traffic = trafficNote(ws.Config(), seen, shown, ws.Effects().Direct)
+		screen.Traffic = trafficNote(ws.Config(), seen, shown, ws.Effects().HostsAccessDirectly)
 	}
 	screen.Plan(shown, encoded.Digest)
 	return nil
@@ -59,7 +59,7 @@ func (p *Planner) PrintPreview(encoded Encoded, seen *state.State, preview Previ
 func (p *Planner) PrintDrift(drift *plan.Drift) error {
 	ws := p.Workspace
 	if ws.JSON {
-		return terminal.WriteReviewed(ws.Out, view.DriftLines(drift, ws.Version, recordedLines(ws)...)...)
+		return terminal.WriteRedactedJSONLines(ws.Out, view.DriftLines(drift, ws.Version, recordedLines(ws)...)...)
 	}
 	printRecorded(ws)
 	terminal.ScreenOf(ws.Out).Drift(drift)

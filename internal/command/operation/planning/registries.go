@@ -39,7 +39,7 @@ func (b *builder) askRegistries(ctx context.Context, p *plan.Plan, st *state.Sta
 		}
 	}
 	restores := b.ws.SharedWorld().Restores
-	for i, answer := range restores.AskRegistries(ctx, questions) {
+	for i, answer := range restores.QueryRegistries(ctx, questions) {
 		st.Registries[questions[i].Reference] = answer
 	}
 	for _, onNode := range containers {

@@ -52,7 +52,7 @@ func (b *builder) planWithoutDecrypting(ctx context.Context) (*plan.Plan, error)
 // WithBackupOf returns the request for a plan that restores from the same backups as a reviewed one.
 func (r Request) WithBackupOf(reviewed review.Effects) Request {
 	r.backupsAsOf, r.reviewedBackup = reviewed.BackupsAsOf, reviewed.Backup
-	if _, isTime := state.TimeNamed(r.Restore, time.Time{}); isTime && reviewed.Backup != "" {
+	if _, isTime := state.ParseBackupTime(r.Restore, time.Time{}); isTime && reviewed.Backup != "" {
 		r.Restore = reviewed.Backup // a value such as 12h names another backup by now
 	}
 	return r
@@ -111,7 +111,7 @@ func hasDecryptedBackup(st *state.State) bool {
 
 // nameRemovedServices adds the removed services to the hazard that approves their removal, which every format shows.
 func nameRemovedServices(p *plan.Plan) {
-	hazard := lists.Pointer(p.Hazards, func(h *plan.Hazard) bool { return h.Code == diag.StateGoesBack })
+	hazard := lists.FindPointer(p.Hazards, func(h *plan.Hazard) bool { return h.Code == diag.StateGoesBack })
 	if hazard == nil || len(p.RemovedServices) == 0 {
 		return
 	}
@@ -149,7 +149,7 @@ func RemainingRequest(run workspace.InterruptedRun) Request {
 	case slices.ContainsFunc(run.Plan.Steps, isRecorded):
 		r.Exclude = lists.Filter(r.Exclude, func(part string) bool { return part != plan.PartSwarm && !plan.IsObject(part) })
 	default:
-		return r.WithBackupOf(review.Of(run.Plan))
+		return r.WithBackupOf(review.EffectsOf(run.Plan))
 	}
 	r.SkipBackup = false
 	return r.WithoutRestore()

@@ -154,7 +154,7 @@ func (r Request) targetsBackup() bool {
 func (r Request) ResolveNames(cfg *schema.Config) error {
 	if managers := Managers(cfg); r.Onto != "" && !slices.Contains(managers, r.Onto) {
 		return flagError(fmt.Sprintf("There is no manager %q", r.Onto),
-			"-onto needs a manager from the configuration. requeen contacted nothing.", words.OneOf(r.Onto, managers))
+			"-onto needs a manager from the configuration. requeen contacted nothing.", words.SuggestOneOf(r.Onto, managers))
 	}
 	known := Targets(cfg)
 	for i, target := range r.Targets {
@@ -165,7 +165,7 @@ func (r Request) ResolveNames(cfg *schema.Config) error {
 		if !slices.Contains(known, name) {
 			return flagError(fmt.Sprintf("There is no target %q", target),
 				"-target needs a node from the configuration, or a backup as backup.NAME. requeen contacted nothing.",
-				words.OneOf(target, known))
+				words.SuggestOneOf(target, known))
 		}
 		r.Targets[i] = name
 	}

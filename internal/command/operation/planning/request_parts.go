@@ -14,7 +14,7 @@ import (
 )
 
 // DataKinds are the kinds of a backup's parts other than the swarm and its objects.
-var DataKinds = []string{state.DataVolume, state.DataDirectory, state.DataImage, state.DatabasePart, state.ContainerPart}
+var DataKinds = []string{state.DataVolume, state.DataDirectory, state.DataImage, state.DatabaseIDKind, state.ContainerIDKind}
 
 func isVolumeOrDirectory(part string) bool {
 	return strings.HasPrefix(part, state.DataVolume+".") || strings.HasPrefix(part, state.DataDirectory+".")
@@ -97,7 +97,7 @@ func (r Request) checkRenames() error {
 			continue
 		}
 		subject, node, hasNode := strings.Cut(into, "@")
-		place := state.SourceSubject(into)
+		place := state.SourceVolumeOrPath(into)
 		isVolume := strings.HasPrefix(old, state.DataVolume+".")
 		why, remedy := "", "use -only=volume.OLD=NEW or -only=directory./OLD=/NEW. NEW@NODE chooses the node"
 		switch {
@@ -127,8 +127,8 @@ func (r Request) checkRenames() error {
 // renamedPaths returns the new path of each directory.OLD=NEW.
 func (r Request) renamedPaths() (paths []string) {
 	for _, part := range r.Only {
-		if _, into := state.SplitRenamed(part); path.IsAbs(into) {
-			paths = append(paths, state.SourceSubject(into))
+		if _, into := state.SplitRenamedSource(part); path.IsAbs(into) {
+			paths = append(paths, state.SourceVolumeOrPath(into))
 		}
 	}
 	return paths

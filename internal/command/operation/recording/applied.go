@@ -46,7 +46,7 @@ func (r Recorder) MayBeSuperseded(p *plan.Plan, seen *state.State) bool {
 func (r Recorder) MarkApplied(applied *state.Applied, p *plan.Plan, isFinished bool) {
 	switch {
 	case applied.ConfigSHA256 == p.ConfigSHA256, !review.AppliesConfiguration(p):
-	case applied.ConfigSHA256 == "" && len(review.Of(p).Changes) == 0: // it was in force before it was first recorded
+	case applied.ConfigSHA256 == "" && len(review.EffectsOf(p).Changes) == 0: // it was in force before it was first recorded
 		applied.ConfigSHA256 = p.ConfigSHA256
 	default:
 		*applied = state.Applied{ConfigSHA256: p.ConfigSHA256, Generation: applied.Generation + 1, At: r.Workspace.Now().UTC()}

@@ -40,7 +40,7 @@ func (r Recorder) writeProtection(ctx context.Context, p *plan.Plan, seen *state
 	cfg := r.Workspace.Config()
 	record := state.AppliedProtection{At: r.Workspace.Now().UTC()}
 	for i := range cfg.Backups {
-		record.Blocks = append(record.Blocks, *protection.Of(cfg, &cfg.Backups[i]))
+		record.Blocks = append(record.Blocks, *protection.Summarize(cfg, &cfg.Backups[i]))
 	}
 	isCurrent := func(stored *state.AppliedProtection) bool {
 		return stored != nil && slices.EqualFunc(stored.Blocks, record.Blocks, protection.Equal)
@@ -61,7 +61,7 @@ func (r Recorder) writeProtection(ctx context.Context, p *plan.Plan, seen *state
 		if isCurrent(h.Protection) && isCurrent(last) {
 			return nil
 		}
-		return machine.RecordProtection(ctx, p.Cluster, h.MachineID, record)
+		return machine.WriteAppliedProtection(ctx, p.Cluster, h.MachineID, record)
 	})
 	for i, err := range failures {
 		if err != nil && len(p.Protection) > 0 {
@@ -99,10 +99,10 @@ func comparesUnrecordedProtection(p *plan.Plan) bool {
 // formerProtection returns the recorded protection of a backup block. For a new block that is what other blocks gave its
 // data, which may be no protection at all.
 func formerProtection(b *schema.Backup, last *state.AppliedProtection) *state.Protection {
-	if old := lists.Pointer(last.Blocks, func(old *state.Protection) bool { return old.Backup == b.Name }); old != nil {
+	if old := lists.FindPointer(last.Blocks, func(old *state.Protection) bool { return old.Backup == b.Name }); old != nil {
 		return old
 	}
-	if ofOthers := protection.OfOtherBlocks(b, last.Blocks); ofOthers != nil {
+	if ofOthers := protection.EncryptionOfOtherBlocks(b, last.Blocks); ofOthers != nil {
 		return ofOthers
 	}
 	return &state.Protection{}

@@ -49,14 +49,14 @@ func (r Recorder) Update(ctx context.Context, st *state.State, change func(*stat
 // command was interrupted.
 func (r Recorder) Persist(ctx context.Context, st *state.State, change func(*statemgr.Record)) error {
 	manager := r.manager()
-	if manager.IsCurrent(st, change) {
+	if manager.IsUpToDate(st, change) {
 		return nil
 	}
 	var err error
 	deadline := time.Now().Add(ElectionTimeout)
 	interruption := health.Poll(ctx, workspace.SystemClock{}, deadline, time.Second, func() (bool, error) {
 		err = manager.Update(ctx, st, change)
-		return err == nil || r.Interrupts.WasRunInterrupted() || errors.As(err, new(*statemgr.UnusableError)), nil
+		return err == nil || r.Interrupts.WasRunInterrupted() || errors.As(err, new(*statemgr.UnusableRecordError)), nil
 	})
 	if interruption != nil {
 		return interruption
@@ -66,7 +66,7 @@ func (r Recorder) Persist(ctx context.Context, st *state.State, change func(*sta
 
 // AddPending returns the change that adds pending checks to the state record.
 func AddPending(pending state.Owed) func(*statemgr.Record) {
-	return func(record *statemgr.Record) { record.Pending = health.Merge(&record.Pending, pending) }
+	return func(record *statemgr.Record) { record.Pending = health.MergePendingChecks(&record.Pending, pending) }
 }
 
 // ReplaceHomes puts the data homes of an observation into the record. It reports false, and changes nothing, if another
@@ -96,7 +96,7 @@ func (r Recorder) RecordHomes(ctx context.Context, c *cluster.Cluster) error {
 
 // Warn prints an error of the state record as a warning with another summary.
 func Warn(ws *workspace.Workspace, summary string, err error) {
-	warnings := terminal.Explain(err)
+	warnings := terminal.ErrorDiagnostics(err)
 	for i, w := range warnings {
 		warnings[i].Severity, warnings[i].Summary, warnings[i].Detail = diag.Warning, summary, cmp.Or(w.Detail, w.Summary)
 	}
@@ -108,8 +108,8 @@ func explain(err error) error {
 	if err == nil || interrupt.Is(err) {
 		return err
 	}
-	if unusable, is := errors.AsType[*statemgr.UnusableError](err); is {
-		return UnusableError(cluster.UnusableRecord(unusable.Info))
+	if unusable, is := errors.AsType[*statemgr.UnusableRecordError](err); is {
+		return UnusableError(cluster.UnmetForUnusableRecord(unusable.Info))
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.RecordUnusable, Summary: "The state record can't be written",
 		Detail: words.Sentence(diag.Hide(err.Error())),

@@ -25,37 +25,37 @@ const VariablePrefix = "var."
 
 // Content returns the files, values and keys that the schedule of a backup block needs on its host. seen is the latest
 // observation, which shows the nodes that can be reached. It may be nil.
-func Content(ws *workspace.Workspace, seen *state.State, backup string) (reach.Schedule, error) {
+func Content(ws *workspace.Workspace, seen *state.State, backup string) (reach.ScheduleInstallation, error) {
 	cfg := ws.Config()
 	b := cfg.Backup(backup)
 	if b == nil || b.Schedule == nil {
-		return reach.Schedule{}, fmt.Errorf("the configuration has no schedule for backup %q", backup)
+		return reach.ScheduleInstallation{}, fmt.Errorf("the configuration has no schedule for backup %q", backup)
 	}
 	if list := cfg.Outside.VarFiles; len(list) > 0 {
-		return reach.Schedule{}, diag.Diagnostic{Severity: diag.Error,
+		return reach.ScheduleInstallation{}, diag.Diagnostic{Severity: diag.Error,
 			Summary: "Scheduled runs can't read " + strings.Join(list, ", "),
 			Detail: "You gave it with -var-file, but scheduled runs only read requeen.rqvars and *.auto.rqvars " +
 				"in the configuration's directory.",
 			Remedy: "rename it to something.auto.rqvars and remove -var-file, or set the values with -var or RQ_VAR_…"}
 	}
-	out := reach.Schedule{Config: map[string][]byte{}, Values: map[string][]byte{}}
+	out := reach.ScheduleInstallation{ConfigFiles: map[string][]byte{}, SecretValues: map[string][]byte{}}
 	if err := addFiles(cfg, &out); err != nil {
-		return reach.Schedule{}, err
+		return reach.ScheduleInstallation{}, err
 	}
 	if err := addValues(cfg, ws.Inputs, b, &out); err != nil {
-		return reach.Schedule{}, err
+		return reach.ScheduleInstallation{}, err
 	}
-	out.Repositories, out.DataTime, out.Incremental = b.Places(), DataTime(*b), b.Incremental
-	out.StoresIn, out.Overview = repositoryLocation(cfg, backup), b.Schedule.HTML
-	out.Protection = protection.Of(cfg, b)
-	out.Logins, out.Unreached = loginNodes(cfg, seen, b)
-	out.Drills = b.DrillBudget != nil
-	out.Servers = authorizedRepositories(cfg, b)
+	out.Repositories, out.DataTimeLimit, out.Incremental = b.Places(), DataTime(*b), b.Incremental
+	out.PrimaryRepository, out.HTMLOverviewPath = repositoryLocation(cfg, backup), b.Schedule.HTML
+	out.Protection = protection.Summarize(cfg, b)
+	out.LoginNodes, out.UnreachableLoginNodes = loginNodes(cfg, seen, b)
+	out.RunsDrills = b.DrillBudget != nil
+	out.SFTPRepositories = authorizedRepositories(cfg, b)
 	if b.Applications != nil { // a run may find a directory anywhere, and must not see an empty private one there
 		out.Directories = []string{"/tmp", "/var/tmp"}
 	}
 	if len(b.Copies) > 0 {
-		out.DataTime += copyTime
+		out.DataTimeLimit += copyTime
 	}
 	for _, d := range b.Data {
 		if d.Node != b.Schedule.On {
@@ -64,7 +64,7 @@ func Content(ws *workspace.Workspace, seen *state.State, backup string) (reach.S
 		if d.Path != "" {
 			out.Directories = append(out.Directories, d.Path)
 		}
-		out.Commands = out.Commands || runsOnHost(d.Before) || runsOnHost(d.After)
+		out.HasHostCommands = out.HasHostCommands || runsOnHost(d.Before) || runsOnHost(d.After)
 	}
 	keys, err := signKeys(cfg, b)
 	out.SignKeys = keys
@@ -98,31 +98,31 @@ func DataTime(b schema.Backup) (sum time.Duration) {
 func runsOnHost(c *schema.Command) bool { return c != nil && c.Service == "" }
 
 // addFiles adds the configuration's files, and the files that it reads.
-func addFiles(cfg *schema.Config, out *reach.Schedule) error {
+func addFiles(cfg *schema.Config, out *reach.ScheduleInstallation) error {
 	for _, f := range cfg.Files {
-		out.Config[f.Name] = withoutUnlockKey(cfg, f.Bytes)
+		out.ConfigFiles[f.Name] = withoutUnlockKey(cfg, f.Bytes)
 	}
 	for _, name := range cfg.Outside.Files {
 		text, err := os.ReadFile(filepath.Join(cfg.Dir, filepath.FromSlash(name)))
 		if err != nil {
 			return err
 		}
-		out.Config[name] = withoutUnlockKey(cfg, savedtext.Lines(text))
+		out.ConfigFiles[name] = withoutUnlockKey(cfg, savedtext.ToUTF8WithUnixNewlines(text))
 	}
 	for _, name := range cfg.Outside.Unneeded {
-		out.Config[name] = nil // the file must exist, but may be empty
+		out.ConfigFiles[name] = nil // the file must exist, but may be empty
 	}
 	return nil
 }
 
 // addValues adds the values of environment variables and of -var. A variable that env() names, and that is not set on
 // this machine, keeps its value on the host: another machine may have installed it.
-func addValues(cfg *schema.Config, inputs []schema.Input, b *schema.Backup, out *reach.Schedule) error {
+func addValues(cfg *schema.Config, inputs []schema.Input, b *schema.Backup, out *reach.ScheduleInstallation) error {
 	for _, name := range cfg.Outside.Environment {
 		if value, isSet := os.LookupEnv(name); isSet {
-			out.Values[name] = withoutUnlockKey(cfg, []byte(value))
+			out.SecretValues[name] = withoutUnlockKey(cfg, []byte(value))
 		} else if !slices.Contains(b.Schedule.Environment, name) {
-			out.Keep = append(out.Keep, name)
+			out.PreservedValueNames = append(out.PreservedValueNames, name)
 		}
 	}
 	for _, name := range b.Schedule.Environment {
@@ -133,11 +133,11 @@ func addValues(cfg *schema.Config, inputs []schema.Input, b *schema.Backup, out 
 				Detail:  "Scheduled runs would not have it.",
 				Remedy:  "set it where requeen apply runs, or remove it from environment"}
 		}
-		out.Values[name] = []byte(value)
+		out.SecretValues[name] = []byte(value)
 	}
 	for _, in := range inputs {
 		if in.File == "" {
-			out.Values[VariablePrefix+in.Name] = withoutUnlockKey(cfg, []byte(in.Value))
+			out.SecretValues[VariablePrefix+in.Name] = withoutUnlockKey(cfg, []byte(in.Value))
 		}
 	}
 	return nil

@@ -25,7 +25,7 @@ func TestStaleValues(t *testing.T) {
 		}
 		prints[name] = p
 	}
-	now := reach.Schedule{Values: map[string][]byte{"SAME": []byte("a"), "OTHER": []byte("b"), "NEW": []byte("n")}, SignKeys: map[string][]byte{"offsite": []byte("k")}}
+	now := reach.ScheduleInstallation{SecretValues: map[string][]byte{"SAME": []byte("a"), "OTHER": []byte("b"), "NEW": []byte("n")}, SignKeys: map[string][]byte{"offsite": []byte("k")}}
 	if have, want := staleValues(prints, now), []string{"NEW", "OTHER", "var.gone"}; !slices.Equal(have, want) {
 		t.Errorf("stale are %v, want %v", have, want)
 	}
@@ -56,11 +56,11 @@ func TestScheduleTakesWhatEveryRepositoryNeeds(t *testing.T) {
 	if len(out.SignKeys) != 2 || string(out.SignKeys["offsite"]) != "k1" || string(out.SignKeys["nas"]) != "k2" {
 		t.Errorf("the keys are of %d repositories", len(out.SignKeys))
 	}
-	if !slices.Equal(out.Repositories, []string{"offsite", "nas", "third"}) || !slices.Equal(out.Directories, []string{"/tmp/dumps"}) || out.Commands || out.DataTime != 4*time.Hour+copyTime {
-		t.Errorf("it stores in %v, reads %v, and runs commands: %v", out.Repositories, out.Directories, out.Commands)
+	if !slices.Equal(out.Repositories, []string{"offsite", "nas", "third"}) || !slices.Equal(out.Directories, []string{"/tmp/dumps"}) || out.HasHostCommands || out.DataTimeLimit != 4*time.Hour+copyTime {
+		t.Errorf("it stores in %v, reads %v, and runs commands: %v", out.Repositories, out.Directories, out.HasHostCommands)
 	}
 	s.Config().Backups[0].Data[2].After.Service = ""
-	if out, err = Content(s, nil, "state"); err != nil || !out.Commands {
+	if out, err = Content(s, nil, "state"); err != nil || !out.HasHostCommands {
 		t.Errorf("a command on its own host is not told: %v", err)
 	}
 	s.Config().Repositories[1].SignKey = schema.Secret{}
@@ -88,14 +88,14 @@ func TestTheUnlockKeyStaysHere(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{"RQ_VAR_unlock_key": schema.WithheldUnlockKey, "var.unlock_key": schema.WithheldUnlockKey + "\n", "RQ_TEST_DC": "ams"} {
-		if have := string(out.Values[name]); have != want {
+		if have := string(out.SecretValues[name]); have != want {
 			t.Errorf("%s is %q, want %q", name, have, want)
 		}
 	}
-	if have := string(out.Config["keys.json"]); have != `{"unlock":"`+schema.WithheldUnlockKey+`"}` {
+	if have := string(out.ConfigFiles["keys.json"]); have != `{"unlock":"`+schema.WithheldUnlockKey+`"}` {
 		t.Errorf("the file that a local reads is %s", have)
 	}
-	if have := string(out.Config["secret.auto.rqvars"]); have != `unlock_key = "`+schema.WithheldUnlockKey+`"` {
+	if have := string(out.ConfigFiles["secret.auto.rqvars"]); have != `unlock_key = "`+schema.WithheldUnlockKey+`"` {
 		t.Errorf("the variables' file is %s", have)
 	}
 }
@@ -105,8 +105,8 @@ func TestScheduleOfApplications(t *testing.T) {
 	b := schema.Backup{Name: "state", Schedule: &schema.Schedule{On: "m1"}, Applications: &schema.Applications{Timeout: 2 * time.Hour}}
 	s := workspacetest.With(t, &schema.Config{Backups: []schema.Backup{b}})
 	with, err := Content(s, nil, "state")
-	if err != nil || !slices.Contains(with.Directories, "/var/tmp") || with.DataTime != 48*time.Hour {
-		t.Errorf("it reads %v within %s: %v", with.Directories, with.DataTime, err)
+	if err != nil || !slices.Contains(with.Directories, "/var/tmp") || with.DataTimeLimit != 48*time.Hour {
+		t.Errorf("it reads %v within %s: %v", with.Directories, with.DataTimeLimit, err)
 	}
 }
 

@@ -46,10 +46,10 @@ func compareValues(ws *workspace.Workspace, st *state.State) {
 }
 
 // staleValues returns the sorted names of the values that installing a schedule again would change or remove.
-func staleValues(fingerprints map[string]string, wanted reach.Schedule) []string {
+func staleValues(fingerprints map[string]string, wanted reach.ScheduleInstallation) []string {
 	var names []string
 	values := map[string][]byte{}
-	maps.Copy(values, wanted.Values)
+	maps.Copy(values, wanted.SecretValues)
 	for repositoryName, key := range wanted.SignKeys {
 		values[host.SignKeyValue(repositoryName)] = key
 	}
@@ -88,7 +88,7 @@ func readOldSchedules(ctx context.Context, ws *workspace.Workspace, st *state.St
 			}
 			if cfg := installedConfig(ctx, files); cfg != nil && cfg.Backup(installed.Backup) != nil {
 				installed.StoresIn = cmp.Or(installed.StoresIn, repositoryLocation(cfg, installed.Backup))
-				installed.Protection = protection.Of(cfg, cfg.Backup(installed.Backup))
+				installed.Protection = protection.Summarize(cfg, cfg.Backup(installed.Backup))
 			}
 		}
 	}

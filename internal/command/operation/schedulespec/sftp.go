@@ -67,7 +67,7 @@ func WithSFTPServer(
 		return // unlikely, since the observation has just opened it
 	}
 	defer func() { _ = r.Close() }()
-	if server, ok := r.Server(); ok {
+	if server, ok := r.SSHServer(); ok {
 		f(ctx, server)
 	}
 }
@@ -107,7 +107,7 @@ func isLoginOutdated(ctx context.Context, server repository.Server, key *state.S
 	if err != nil || login.IsCA {
 		return false
 	}
-	route := key.Route(host.ServerRoute(login.Alias))
+	route := key.Route(host.SFTPRouteName(login.Alias))
 	if route == nil || route.Address != login.Host || route.Port != login.Port {
 		return false
 	}

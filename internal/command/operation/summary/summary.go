@@ -105,17 +105,17 @@ func PrintFailing(ws *workspace.Workspace, failing []health.Finding, runErr erro
 	if !ws.JSON {
 		failing = moveIntoError(runErr, failing)
 	}
-	problems := lists.Map(health.Worst(failing), func(f health.Finding) document.Trouble {
+	problems := lists.Map(health.SortBySeverity(failing), func(f health.Finding) document.Trouble {
 		t := document.TroubleOf(f)
 		t.Text = strings.TrimSpace(t.Text + " " + f.Copies)
 		return t
 	})
 	if !ws.JSON {
-		ws.Screen(ws.Out).FailingTroubles(problems, ws.Chdir)
+		ws.Screen(ws.Out).FailingProblems(problems, ws.Chdir)
 		return
 	}
 	for _, t := range problems {
-		writeNote(ws, apply.Event{Node: t.Node, Text: t.Name + " " + t.Text, Remedy: view.Ways(t)})
+		writeNote(ws, apply.Event{Node: t.Node, Text: t.Name + " " + t.Text, Remedy: view.RemedyText(t)})
 	}
 }
 

@@ -45,7 +45,7 @@ func undoFlags(r *plan.Rollback, b *state.Backup) []string {
 		isOwn := !isOther(d.Application) && !slices.ContainsFunc(d.OtherApplications, isOther)
 		isSelected := isOwn || slices.Contains(flags, "-only="+d.ID())
 		switch {
-		case isSelected && b.Holds(copyInUse) && !state.NamedBy(excluded, copyInUse):
+		case isSelected && b.Holds(copyInUse) && !state.AnyPatternMatches(excluded, copyInUse):
 			flags = slices.DeleteFunc(flags, func(flag string) bool { return flag == "-only="+d.ID() })
 			flags = lists.AppendNew(flags, "-only="+copyInUse)
 		case d.Missing && !isOther(d.Application):

@@ -30,7 +30,7 @@ func (r *Runner) backUpAfter(ctx context.Context, progress execution.Progress, j
 	if wasRequested := job.Plan.Creates() || job.Plan.BackupRequested; wasRequested {
 		return progress, err
 	}
-	causes := terminal.Explain(err)
+	causes := terminal.ErrorDiagnostics(err)
 	for i := range causes {
 		causes[i].Severity = diag.Warning
 	}
@@ -46,7 +46,7 @@ func (r *Runner) MakeFollowingBackups(
 ) (_ execution.Progress, err error) {
 	options.Approval = apply.Approval{} // it was for the finished plan
 	byApplications := func(b document.FollowingBackup) string { return strings.Join(b.Only, ",") }
-	for _, group := range words.Alike(finished.FollowingBackups(), byApplications) {
+	for _, group := range words.GroupBy(finished.FollowingBackups(), byApplications) {
 		var failure error
 		job := execution.Job{Options: options, LaterStep: progress.ViewOf(finished).BeginBackup(group[0].Block)}
 		progress, failure = r.makeBackupGroup(ctx, progress, finished, job, group)

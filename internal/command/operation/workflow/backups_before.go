@@ -63,7 +63,7 @@ func (r *Runner) backUpBeforeRollback(
 	ws.Sayf("\nBacking up %s first, so that the rollback can be undone.\n", words.Some(rollback.Applications))
 	r.Observer.Census.MarkNewLosses(ctx)
 	if p.AsOf != "" {
-		_ = markRepositories(ctx, ws, (*repository.Repository).Suspect) // it has printed a warning
+		_ = markRepositories(ctx, ws, (*repository.Repository).MarkResticRepositoriesSuspect) // it has printed a warning
 	}
 	made, progress, err := r.executeSafetyBackup(ctx, progress, backupPlan, rollback.BackupBlock)
 	switch {
@@ -100,7 +100,7 @@ func (r *Runner) executeSafetyBackup(
 		return nil, progress, planning.CheckBackupPlanned(p, block, true)
 	}
 	run := r.Executor.ExecuteSafetyBackup(ctx, progress.Prior(), encoded)
-	made := lists.Pointer(run.Backups, func(b *state.Backup) bool { return b.Backup == block && b.Kind != state.KindSafety })
+	made := lists.FindPointer(run.Backups, func(b *state.Backup) bool { return b.Backup == block && b.Kind != state.KindSafety })
 	if made == nil && run.Err == nil {
 		return nil, progress.With(run), errors.New("another run has made a backup in the meantime")
 	}

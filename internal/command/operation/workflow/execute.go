@@ -95,9 +95,9 @@ func (r *Runner) returnToPresent(ctx context.Context, run execution.Run) (observ
 	if !run.IsSwarmBack() || r.Workspace.NoLock {
 		return known, nil
 	}
-	mark := (*repository.Repository).Suspect
+	mark := (*repository.Repository).MarkResticRepositoriesSuspect
 	if isRecovery := p.Recovery.MakesCluster() || len(p.FirstBackups) > 0; isRecovery {
-		mark = (*repository.Repository).Distrust
+		mark = (*repository.Repository).RetireCompromisedResticRepositories
 	}
 	return known, markRepositories(ctx, r.Workspace, mark)
 }

@@ -43,7 +43,7 @@ func (r *Runner) protectLivingMembers(
 		return progress, err
 	}
 	withBlock := lists.Filter(stores, func(s document.StoreReturn) bool { return s.BackupBlock != "" })
-	for _, ofBlock := range words.Alike(withBlock, func(s document.StoreReturn) string { return s.BackupBlock }) {
+	for _, ofBlock := range words.GroupBy(withBlock, func(s document.StoreReturn) string { return s.BackupBlock }) {
 		if progress, err = r.backUpLivingMembers(ctx, progress, ofBlock); err != nil {
 			return progress, err
 		}
@@ -54,10 +54,10 @@ func (r *Runner) protectLivingMembers(
 // checkMembersKeepData returns an error unless each living member of a database is known to keep its data when an older
 // primary returns: it is a primary itself, or follows a living one.
 func checkMembersKeepData(ctx context.Context, ws *workspace.Workspace, s document.StoreReturn) error {
-	if !database.FollowsAnyPrimary(s.Kind) {
+	if !database.SecondariesResyncFromOlderPrimary(s.Kind) {
 		return nil
 	}
-	standings, errs := parallel.Try(s.Living, parallel.All, func(m document.StoreMember) (database.Standing, error) {
+	standings, errs := parallel.MapWithErrors(s.Living, parallel.Unlimited, func(m document.StoreMember) (database.Standing, error) {
 		return ws.NewWorld(ws.Effects()).Restores.AskMember(ctx, m.Node, m.Member)
 	})
 	returning := words.List(document.MemberServices(s.Returning))

@@ -139,7 +139,7 @@ func (s *resumption) checkExclusions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if u := lists.Pointer(p.Unmet, func(u *plan.Unmet) bool { return u.Code == diag.NameUnmatched }); u != nil {
+	if u := lists.FindPointer(p.Unmet, func(u *plan.Unmet) bool { return u.Code == diag.NameUnmatched }); u != nil {
 		return diag.Diagnostic{Severity: diag.Error, Code: u.Code, Summary: "The interrupted run does not continue",
 			Detail: u.Reason, Remedy: u.Remedy}
 	}
@@ -257,7 +257,7 @@ func (s *resumption) approveAgain(run workspace.InterruptedRun) (isApproved bool
 		warning.Severity = diag.Warning
 		terminal.ScreenOf(ws.Err).Diagnostics(diag.Diagnostics{warning})
 		return false, nil
-	case ws.AutoApprove, flags.Digest != "", ws.CannotAsk() != "":
+	case ws.AutoApprove, flags.Digest != "", ws.NoPromptReason() != "":
 		return false, approval.Lapsed(run, missing)
 	}
 	ws.Sayf("A run was interrupted before it replaced or destroyed anything. It needs your approval again. " +

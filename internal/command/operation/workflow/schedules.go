@@ -70,7 +70,7 @@ func (r *Runner) FinishWithSchedules(
 			missing = append(missing, l.Backup)
 		}
 	}
-	causes := append(terminal.Explain(earlier), missingSchedulesError(finished, missing, err, earlier))
+	causes := append(terminal.ErrorDiagnostics(earlier), missingSchedulesError(finished, missing, err, earlier))
 	return progress, errors.Join(causes, earlier)
 }
 
@@ -162,7 +162,7 @@ func missingSchedulesError(finished *plan.Plan, missing []string, cause, earlier
 		lack = "no scheduled backup runs for " + words.List(words.Quoted(missing))
 	}
 	var details, remedies []string
-	causes := terminal.Explain(cause)
+	causes := terminal.ErrorDiagnostics(cause)
 	for _, d := range causes {
 		if d.Summary != "" {
 			details = append(details, words.Sentence(d.Summary))

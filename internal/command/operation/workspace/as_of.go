@@ -53,7 +53,7 @@ func repositoryAsOf(r schema.Repository, value string) string {
 	if isSelected := prefix == "" || prefix == r.Name+"="; isSupported && isSelected {
 		return past
 	}
-	return repository.LeftOut
+	return repository.AsOfEmptyView
 }
 
 // ResolveAsOf validates the option AsOf, makes its time absolute, and applies it to repositories.
@@ -62,7 +62,7 @@ func (o *Options) ResolveAsOf(repositories []schema.Repository) error {
 		return nil
 	}
 	prefix, past := splitAsOf(o.AsOf)
-	switch at, isTime := state.TimeNamed(past, o.Now().Local()); {
+	switch at, isTime := state.ParseBackupTime(past, o.Now().Local()); {
 	case isTime && at.After(o.Now()):
 		return AsOfError("-as-of is in the future: "+words.LocalTime(at),
 			"name an earlier time. A day without a time of day means the end of that day")
@@ -148,7 +148,7 @@ func (w *Workspace) SuggestAsOfOnce(ctx context.Context) {
 	}
 	open, _ := w.OpenRepositories(ctx, w.Repository, "") // the command reports that failure
 	for name, repo := range open.Repositories {
-		w.SuggestAsOf(name, repo.TimeBeforeLoss(ctx))
+		w.SuggestAsOf(name, repo.AsOfTimeBeforeLoss(ctx))
 		_ = repo.Close()
 	}
 	w.Arguments = nil

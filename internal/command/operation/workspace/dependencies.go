@@ -35,16 +35,16 @@ type Dependencies struct {
 
 // SystemDependencies returns the real clock and environment, ssh, and the storage that repository URLs name.
 func SystemDependencies() Dependencies {
-	return Dependencies{Now: time.Now, Environ: os.Environ, Connect: connectBySSH, prepareHelper: host.PrepareHelper}
+	return Dependencies{Now: time.Now, Environ: os.Environ, Connect: connectBySSH, prepareHelper: host.PrecomputeHelperDigest}
 }
 
 func connectBySSH(targets []ssh.Target) (host.Machines, error) {
 	pool, err := host.NewPool(targets, host.Options{
-		SSHConfig: os.Getenv("RQ_SSH_CONFIG"),
-		Helper:    os.Getenv("RQ_HELPER"),
-		Restic:    os.Getenv("RQ_RESTIC"),
-		Zstd:      archive.Unzstd,
-		PackZstd:  func(to io.Writer, from io.Reader) error { return archive.Compress(to, from, 1) },
+		SSHConfig:      os.Getenv("RQ_SSH_CONFIG"),
+		HelperPaths:    os.Getenv("RQ_HELPER"),
+		ResticPath:     os.Getenv("RQ_RESTIC"),
+		DecompressZstd: archive.Unzstd,
+		CompressZstd:   func(to io.Writer, from io.Reader) error { return archive.Compress(to, from, 1) },
 	})
 	if err != nil {
 		return nil, err

@@ -14,24 +14,24 @@ import (
 func (w *Workspace) Effects() reach.Options {
 	cfg := w.config
 	o := reach.Options{
-		Pool:         w.pool,
-		Nodes:        map[string]reach.Node{},
-		Repositories: map[string]repository.Options{},
-		Manifests:    &w.Manifests,
-		Salvage:      w.NewSalvage(cfg.Repositories),
-		Direct:       map[string]bool{},
-		Escrow:       escrowByBlock(cfg),
-		ListenAddr:   cfg.Cluster.ListenAddr,
-		DataPathAddr: cfg.Cluster.DataPathAddr,
-		NewSwarm: reach.NewSwarm{DataPathPort: cfg.Cluster.DataPathPort, DefaultAddrPool: cfg.Cluster.DefaultAddrPool,
+		Pool:                w.pool,
+		Nodes:               map[string]reach.Node{},
+		Repositories:        map[string]repository.Options{},
+		Manifests:           &w.Manifests,
+		Salvage:             w.NewSalvage(cfg.Repositories),
+		HostsAccessDirectly: map[string]bool{},
+		StoresUnlockKey:     escrowByBlock(cfg),
+		ListenAddr:          cfg.Cluster.ListenAddr,
+		DataPathAddr:        cfg.Cluster.DataPathAddr,
+		NewSwarm: reach.SwarmInitOptions{DataPathPort: cfg.Cluster.DataPathPort, DefaultAddrPool: cfg.Cluster.DefaultAddrPool,
 			SubnetSize: cfg.Cluster.DefaultAddrPoolMaskLength},
-		WithheldKey: schema.WithheldUnlockKey,
-		QuietLock:   cfg.Cluster.QuietLock,
-		ScheduledOn: w.ScheduledOn,
-		Now:         w.Now,
-		MaxAges:     map[string]time.Duration{},
-		Isolated:    w.drilled != nil,
-		ConfiguredKey: func() (string, bool) {
+		UnlockKeyPlaceholder: schema.WithheldUnlockKey,
+		QuietLock:            cfg.Cluster.QuietLock,
+		ScheduledOn:          w.ScheduledOn,
+		Now:                  w.Now,
+		MaxAges:              map[string]time.Duration{},
+		InDrillSandbox:       w.drilled != nil,
+		ConfiguredUnlockKey: func() (string, bool) {
 			key := w.config.Cluster.UnlockKey
 			if !key.Known() {
 				return "", false
@@ -42,7 +42,7 @@ func (w *Workspace) Effects() reach.Options {
 	for _, n := range cfg.Nodes {
 		if !n.Connection.None {
 			o.Nodes[n.Name] = reach.Node{Address: n.Address, Manager: n.Role == schema.RoleManager,
-				Service: n.Engine.Service, DownMax: n.Engine.DownMax, Replaces: n.Replaces}
+				DockerUnit: n.Engine.Service, MaxDowntime: n.Engine.DownMax, Replaces: n.Replaces}
 		}
 	}
 	for _, r := range cfg.Repositories {
@@ -52,13 +52,13 @@ func (w *Workspace) Effects() reach.Options {
 	}
 	for _, b := range cfg.Backups {
 		o.MaxAges[b.Name] = b.MaxAge
-		isDirect, isKnown := o.Direct[b.Repository]
+		isDirect, isKnown := o.HostsAccessDirectly[b.Repository]
 		if b.Incremental && w.AsOf == "" { // a host can read only the present state of a repository
-			o.Direct[b.Repository] = b.Direct && (isDirect || !isKnown)
+			o.HostsAccessDirectly[b.Repository] = b.Direct && (isDirect || !isKnown)
 		}
 	}
 	for _, file := range cfg.StoredFiles() {
-		o.Files = append(o.Files, reach.File{Name: file.Name, Bytes: file.Bytes})
+		o.ConfigFiles = append(o.ConfigFiles, reach.ConfigFile{Name: file.Name, Bytes: file.Bytes})
 	}
 	return o
 }

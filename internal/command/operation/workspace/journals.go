@@ -57,7 +57,7 @@ func (w *Workspace) InterruptedRuns() ([]InterruptedRun, error) {
 // FindInterruptedRun returns the unfinished run of the plan with a digest, or nil if there is none.
 func (w *Workspace) FindInterruptedRun(digest string) (*InterruptedRun, error) {
 	runs, err := w.InterruptedRuns()
-	return lists.Pointer(runs, func(run *InterruptedRun) bool { return run.Digest == digest }), err
+	return lists.FindPointer(runs, func(run *InterruptedRun) bool { return run.Digest == digest }), err
 }
 
 // InterruptedRunRemedy is the remedy for an interrupted run that has replaced nothing.

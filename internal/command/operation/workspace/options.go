@@ -77,6 +77,6 @@ func (o *Options) Sayf(format string, args ...any) {
 
 // DescribeError returns the summary and the detail of an error as a clause, without its remedy.
 func DescribeError(err error) string {
-	d := terminal.Explain(err)[0]
+	d := terminal.ErrorDiagnostics(err)[0]
 	return words.Clause(strings.TrimSpace(words.Sentence(d.Summary) + " " + d.Detail))
 }

@@ -29,7 +29,7 @@ func (ref BackupRef) In(st *state.State) *state.Backup {
 	if r == nil {
 		return nil
 	}
-	return lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == ref.ID })
+	return lists.FindPointer(r.Backups, func(b *state.Backup) bool { return b.ID == ref.ID })
 }
 
 // RepositoryView caches the backups that were decrypted while the repositories are read at one value of -as-of.
@@ -112,7 +112,7 @@ func (w *Workspace) OpenToRead(ctx context.Context, only string) (catalog.Catalo
 func (w *Workspace) NewSalvage(copies []schema.Repository) *repository.Salvage {
 	salvage := &repository.Salvage{Notify: func(line string) { w.Noticef("%s", line) }}
 	for _, r := range copies {
-		salvage.Copies = append(salvage.Copies, w.RepositoryOptions(w.config, r, w.JournalRoot()))
+		salvage.FallbackRepositories = append(salvage.FallbackRepositories, w.RepositoryOptions(w.config, r, w.JournalRoot()))
 	}
 	return salvage
 }
@@ -122,7 +122,7 @@ func (w *Workspace) hostPasswords(ctx context.Context, node, prefix string) []st
 	if w.Open() != nil {
 		return nil
 	}
-	return reach.New(w.Effects()).HostPasswords(ctx, node, prefix)
+	return reach.New(w.Effects()).ResticPasswordsOnHost(ctx, node, prefix)
 }
 
 // CanDecrypt reports whether this machine has the keys of a backup: the repository's identity file, and for an
@@ -131,7 +131,7 @@ func CanDecrypt(cfg *schema.Config, r schema.Repository, b *state.Backup) bool {
 	if b.Autolocked && !cfg.Cluster.UnlockKey.Known() && !b.KeyEscrowed() {
 		return false
 	}
-	if b.PlainStored || r.Identity == encryption.RunIdentity {
+	if b.PlainStored || r.Identity == encryption.EphemeralIdentityPath {
 		return true
 	}
 	if r.Identity == "" {

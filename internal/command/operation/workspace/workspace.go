@@ -28,9 +28,9 @@ type Workspace struct {
 	// ScheduledOn is the node whose schedule has started the command, or "".
 	ScheduledOn string
 	// Upkeep limits the read-back and the pruning of a schedule that runs several times a day.
-	Upkeep repository.Upkeep
+	Upkeep repository.DailyTaskDir
 	// Manifests caches the manifests that were read from the repositories.
-	Manifests repository.Manifests
+	Manifests repository.ManifestCache
 
 	config           *schema.Config
 	configBeforeMove *schema.Config // nil unless UseConfigAfterMove has replaced config

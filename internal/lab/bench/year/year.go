@@ -65,8 +65,8 @@ func (y *Year) Make(ctx context.Context) error {
 	for night := 0; night < y.Nights && err == nil; night++ {
 		at := time.Now().AddDate(0, 0, night-y.Nights)
 		if night > 0 {
-			snapshot, err = in.Compose(ctx, &restic.Composition{Host: "m1", Time: at, Copies: first,
-				Folders: []restic.Folder{{Name: folder, Snapshot: snapshot.ID, From: folder, Holds: top, Changes: y.changes(night, at)}}})
+			snapshot, err = in.Compose(ctx, &restic.Composition{Host: "m1", Time: at, ChangedFilesSnapshot: first,
+				Folders: []restic.Folder{{Name: folder, Snapshot: snapshot.ID, SnapshotDir: folder, RequiredEntry: top, Changes: y.changes(night, at)}}})
 		}
 		if err == nil {
 			err = commit(ctx, repo, password, snapshot, at)
@@ -79,7 +79,7 @@ func (y *Year) Make(ctx context.Context) error {
 func (y *Year) firstNight(ctx context.Context, resticDir string) (string, error) {
 	dir := filepath.Join(y.Dir, "files")
 	defer func() { _ = os.RemoveAll(dir) }()
-	names := []string{path.Join(restic.CopiesDir, "copy"), path.Join(folder, top, Needle)}
+	names := []string{path.Join(restic.ChangedFilesDir, "copy"), path.Join(folder, top, Needle)}
 	for file := range y.Files {
 		names = append(names, path.Join(folder, top, name(file)))
 	}
@@ -88,7 +88,7 @@ func (y *Year) firstNight(ctx context.Context, resticDir string) (string, error)
 			return "", err
 		}
 	}
-	cmd := exec.CommandContext(ctx, "restic", "backup", "--quiet", folder, restic.CopiesDir)
+	cmd := exec.CommandContext(ctx, "restic", "backup", "--quiet", folder, restic.ChangedFilesDir)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), y.Env...)
 	if said, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("restic backup: %w: %s", err, said)

@@ -45,7 +45,7 @@ func Open(o store.Options) store.Store {
 	}
 	maxParts := func(context.Context, *blob.Bucket, string) int64 { return azureMaxBlocks }
 	restic := func(_ context.Context, dir string) (map[string]string, error) { return resticSettings(p, dir) }
-	return &object.Store{Service: s, Place: p, MaxParts: maxParts, Dial: dial, WithUploadRetries: patient, ResticEnvironment: restic}
+	return &object.Store{Service: s, BucketLocation: p, MaxParts: maxParts, OpenBucket: dial, WithUploadRetries: patient, ResticEnvironment: restic}
 }
 
 // azureConnection is a connection string, as Azure shows it.
@@ -87,7 +87,7 @@ func isSet(variable string) bool {
 	return yes && err == nil
 }
 
-func azureClient(p object.Place) (*container.Client, error) {
+func azureClient(p object.BucketLocation) (*container.Client, error) {
 	client := azcore.ClientOptions{Transport: &http.Client{Transport: object.NewTransport()}}
 	options := &container.ClientOptions{ClientOptions: client}
 	key, signature := os.Getenv("AZURE_STORAGE_KEY"), os.Getenv("AZURE_STORAGE_SAS_TOKEN")

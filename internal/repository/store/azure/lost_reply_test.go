@@ -9,7 +9,7 @@ import (
 
 func TestLostReplies(t *testing.T) {
 	var loss storetest.ReplyLoss
-	server := httptest.NewServer(loss.Around(&blobServer{blobs: map[string][]byte{}}))
+	server := httptest.NewServer(loss.WrapHandler(&blobServer{blobs: map[string][]byte{}}))
 	defer server.Close()
 	t.Setenv("AZURE_STORAGE_KEY", "")
 	t.Setenv("AZURE_STORAGE_SAS_TOKEN", "")

@@ -10,13 +10,13 @@ import (
 )
 
 // resticSettings returns the environment variables with which restic uses dir in an Azure container as its repository.
-func resticSettings(p object.Place, dir string) (map[string]string, error) {
+func resticSettings(p object.BucketLocation, dir string) (map[string]string, error) {
 	key, signature := os.Getenv("AZURE_STORAGE_KEY"), os.Getenv("AZURE_STORAGE_SAS_TOKEN")
 	if key+signature == "" {
 		key, signature = inConnection("AccountKey"), inConnection("SharedAccessSignature")
 	}
 	if key+signature == "" {
-		return nil, store.NotShared("requeen can pass on an account key or a SAS token, but not a login")
+		return nil, store.DirectWriteError("requeen can pass on an account key or a SAS token, but not a login")
 	}
 	client, err := azureClient(p)
 	if err != nil {
@@ -28,7 +28,7 @@ func resticSettings(p object.Place, dir string) (map[string]string, error) {
 		account, isUsual = strings.CutSuffix(address.Host, ".blob.core.windows.net")
 	}
 	if !isUsual {
-		return nil, store.NotShared("restic 0.14 supports only blob.core.windows.net")
+		return nil, store.DirectWriteError("restic 0.14 supports only blob.core.windows.net")
 	}
 	settings := map[string]string{
 		store.ResticRepository: "azure:" + p.Name + ":/" + dir,

@@ -7,9 +7,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Room returns the size and the free space of the file system that holds, or would hold, the repository's directory. It
+// DiskSpace returns the size and the free space of the file system that holds, or would hold, the repository's directory. It
 // returns nil if they are unknown.
-func (s *fileStore) Room(ctx context.Context) *state.Room {
+func (s *fileStore) DiskSpace(ctx context.Context) *state.Room {
 	room, _ := wait.UnlessHung(ctx, func() (*state.Room, error) { return roomAt(existing(resolved(s.root))), nil }, nil)
 	return room
 }

@@ -49,5 +49,5 @@ func roomAt(dir string) *state.Room {
 	if syscall.Statfs(dir, &fs) != nil {
 		return nil
 	}
-	return state.RoomOf(fs.Bavail, fs.Blocks, uint64(fs.Frsize))
+	return state.DiskSpaceFromBlocks(fs.Bavail, fs.Blocks, uint64(fs.Frsize))
 }

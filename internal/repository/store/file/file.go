@@ -34,7 +34,7 @@ const (
 // Others write there too: where one host has everything, its databases and its engine would stop. And a
 // full repository has no room for its lock.
 const (
-	roomLeft  = state.ReservedRoom
+	roomLeft  = state.ReservedRepositoryBytes
 	lookEvery = 64 << 20
 )
 
@@ -54,7 +54,7 @@ type fileStore struct {
 // Open returns the store of a file:// URL. The first write makes its directory.
 func Open(o store.Options) store.Store {
 	s := newFileStore(filepath.Clean(o.URL.Path))
-	s.seen, s.noNewBackups = o.Seen, o.NoNewBackups
+	s.seen, s.noNewBackups = o.SeenRepositoriesDir, o.NoNewBackups
 	return timeoutStore{s}
 }
 
@@ -220,10 +220,10 @@ func foreign(dir string) bool {
 		return strings.ContainsAny(filepath.Base(dir)[:1], "@#.")
 	}
 	_, err := layout.ParseID(name)
-	return err != nil && name != layout.LockDir && name != layout.SharedDir
+	return err != nil && name != layout.LockDir && name != layout.SharedImagesDir
 }
 
-func (s *fileStore) Names(_ context.Context, prefix string) ([]string, error) {
+func (s *fileStore) ListNames(_ context.Context, prefix string) ([]string, error) {
 	if _, err := s.look(); err != nil {
 		return nil, err
 	}
@@ -258,9 +258,9 @@ func existing(path string) string {
 	}
 }
 
-// Settle syncs the directory and those above it, up to the one that was there
+// SyncDirectory syncs the directory and those above it, up to the one that was there
 // before the root was made.
-func (s *fileStore) Settle(_ context.Context, prefix string) error {
+func (s *fileStore) SyncDirectory(_ context.Context, prefix string) error {
 	s.mu.Lock()
 	above := s.above
 	s.mu.Unlock()
@@ -279,7 +279,7 @@ func (s *fileStore) Settle(_ context.Context, prefix string) error {
 
 func syncDir(dir string) error { return atomicfile.SyncDir(dir, (*os.File).Sync) }
 
-func (s *fileStore) Tidy(_ context.Context, prefix string) error {
+func (s *fileStore) RemoveEmptyDirectory(_ context.Context, prefix string) error {
 	dir := s.path(prefix)
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -318,7 +318,7 @@ func (s *fileStore) CreateOnce(ctx context.Context, key string, data []byte) err
 	if err != nil && !hasContent(path, data) { // a share's server may have made it, and lost the reply
 		return err
 	}
-	return s.Settle(ctx, filepath.ToSlash(filepath.Dir(key)))
+	return s.SyncDirectory(ctx, filepath.ToSlash(filepath.Dir(key)))
 }
 
 func writeExclusive(path string, data []byte) error {

@@ -24,7 +24,7 @@ func TestLookingMakesNoDirectory(t *testing.T) {
 	s := newFileStore(filepath.Join(dir, "b"))
 	_, unlisted := s.List(ctx, "prod/")
 	_, unopened := s.Open(ctx, "prod/x")
-	if err := errors.Join(unlisted, s.Remove(ctx, "prod/x"), s.Tidy(ctx, "prod/")); err != nil || !errors.Is(unopened, fs.ErrNotExist) || !absent(dir) {
+	if err := errors.Join(unlisted, s.Remove(ctx, "prod/x"), s.RemoveEmptyDirectory(ctx, "prod/")); err != nil || !errors.Is(unopened, fs.ErrNotExist) || !absent(dir) {
 		t.Errorf("%v, %v; the directory is absent: %v", err, unopened, absent(dir))
 	}
 }
@@ -60,7 +60,7 @@ func TestFileStoreBehindLink(t *testing.T) {
 	if err := store.WriteAll(ctx, s, "prod/a/x", []byte("x")); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Settle(ctx, "prod/a/"); err != nil {
+	if err := s.SyncDirectory(ctx, "prod/a/"); err != nil {
 		t.Fatal(err)
 	}
 	if got := storetest.Keys(t, s, "prod/"); got != "prod/a/x" {

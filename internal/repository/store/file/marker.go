@@ -61,7 +61,7 @@ func (s *fileStore) uncovered(marker fs.FileInfo) error {
 		return nil // somebody has said since that the repository lies here
 	}
 	return s.elsewhere("nothing is mounted at "+before+", where the repository's disk or share used to be",
-		"Mount that disk or share", ". If the repository is in this directory now: "+layout.TouchCommand(s.root))
+		"Mount that disk or share", ". If the repository is in this directory now: "+layout.CreateMarkerCommand(s.root))
 }
 
 func (s *fileStore) withoutMarker() (used bool, err error) {
@@ -76,7 +76,7 @@ func (s *fileStore) withoutMarker() (used bool, err error) {
 		return false, err
 	}
 	names := lists.Map(entries, fs.DirEntry.Name)
-	if err := layout.CheckTop((&url.URL{Scheme: "file", Path: s.root}).String(), names); err != nil {
+	if err := layout.CheckIsRepositoryRoot((&url.URL{Scheme: "file", Path: s.root}).String(), names); err != nil {
 		return false, err
 	}
 	_, _, remembered := s.remembered()
@@ -85,7 +85,7 @@ func (s *fileStore) withoutMarker() (used bool, err error) {
 		return true, nil
 	case remembered:
 		return false, s.elsewhere("its directory is empty, but held backups before",
-			"Mount the repository's disk or share", ". To start a new repository instead: "+layout.TouchCommand(s.root))
+			"Mount the repository's disk or share", ". To start a new repository instead: "+layout.CreateMarkerCommand(s.root))
 	case errors.Is(err, fs.ErrNotExist) && s.disks.wanted(s.root) != "" && s.disks.onRoot(s.root):
 		return false, s.elsewhere("its directory is missing, and nothing is mounted at "+s.disks.wanted(s.root),
 			"Mount the repository's disk or share",
@@ -138,8 +138,8 @@ func (s *fileStore) MakeRoot(context.Context) (bool, error) {
 	return err == nil, err
 }
 
-// TryStore writes a file where a cluster's backups go, or would go, and removes it.
-func (s *fileStore) TryStore(_ context.Context, cluster string) error {
+// CheckWritable writes a file where a cluster's backups go, or would go, and removes it.
+func (s *fileStore) CheckWritable(_ context.Context, cluster string) error {
 	if _, err := s.look(); err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (s *fileStore) FirstUse() (*state.FirstUse, error) {
 func (s *fileStore) usedBefore() (bool, error) {
 	clusters, failed := readDir(s.root)
 	for _, c := range clusters {
-		if !c.IsDir() || layout.CheckCluster(c.Name()) != nil {
+		if !c.IsDir() || layout.CheckClusterLabel(c.Name()) != nil {
 			continue
 		}
 		inside, err := readDir(filepath.Join(s.root, c.Name()))

@@ -47,7 +47,7 @@ func TestARepositoryBesideWhatCantBeRead(t *testing.T) {
 	if err := r.begin(); err != nil || !absent(filepath.Join(d.dir, layout.MarkerName)) {
 		t.Errorf("only the cluster's own directory can be written to: %v", err)
 	}
-	if err := r.TryStore(t.Context(), "prod"); err != nil {
+	if err := r.CheckWritable(t.Context(), "prod"); err != nil {
 		t.Errorf("a backup can be stored there: %v", err)
 	}
 }

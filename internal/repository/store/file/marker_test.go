@@ -58,12 +58,12 @@ func (d onDisk) refuses(what string, words ...string) {
 	before, _ := os.ReadDir(d.dir)
 	for name, do := range map[string]func(*fileStore) error{
 		"list":        func(s *fileStore) error { _, err := s.List(ctx, "prod/"); return err },
-		"names":       func(s *fileStore) error { _, err := s.Names(ctx, ""); return err },
+		"names":       func(s *fileStore) error { _, err := s.ListNames(ctx, ""); return err },
 		"open":        func(s *fileStore) error { _, err := s.Open(ctx, "prod/x"); return err },
 		"create":      func(s *fileStore) error { _, err := s.Create(ctx, "prod/x"); return err },
 		"create once": func(s *fileStore) error { return s.CreateOnce(ctx, "prod/x", nil) },
 		"remove":      func(s *fileStore) error { return s.Remove(ctx, "prod/x") },
-		"try":         func(s *fileStore) error { return s.TryStore(ctx, "prod") },
+		"try":         func(s *fileStore) error { return s.CheckWritable(ctx, "prod") },
 		"first use":   func(s *fileStore) error { _, err := s.FirstUse(); return err },
 	} {
 		err := do(d.open())
@@ -235,8 +235,8 @@ func TestMountPoint(t *testing.T) {
 // What is to be typed works also where a path has a space.
 func TestTouchCommand(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "it's a disk")
-	if out, err := exec.Command("sh", "-c", layout.TouchCommand(dir)).CombinedOutput(); err != nil || absent(filepath.Join(dir, layout.MarkerName)) {
-		t.Errorf("%s: %v\n%s", layout.TouchCommand(dir), err, out)
+	if out, err := exec.Command("sh", "-c", layout.CreateMarkerCommand(dir)).CombinedOutput(); err != nil || absent(filepath.Join(dir, layout.MarkerName)) {
+		t.Errorf("%s: %v\n%s", layout.CreateMarkerCommand(dir), err, out)
 	}
 }
 

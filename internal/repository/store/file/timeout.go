@@ -48,20 +48,20 @@ func (s timeoutStore) List(ctx context.Context, prefix string) ([]store.Object, 
 	return wait.UnlessHung(ctx, func() ([]store.Object, error) { return s.fileStore.List(ctx, prefix) }, nil)
 }
 
-func (s timeoutStore) Names(ctx context.Context, prefix string) ([]string, error) {
-	return wait.UnlessHung(ctx, func() ([]string, error) { return s.fileStore.Names(ctx, prefix) }, nil)
+func (s timeoutStore) ListNames(ctx context.Context, prefix string) ([]string, error) {
+	return wait.UnlessHung(ctx, func() ([]string, error) { return s.fileStore.ListNames(ctx, prefix) }, nil)
 }
 
 func (s timeoutStore) Remove(ctx context.Context, key string) error {
 	return endsWith(ctx, func() error { return s.fileStore.Remove(ctx, key) })
 }
 
-func (s timeoutStore) Settle(ctx context.Context, prefix string) error {
-	return endsWith(ctx, func() error { return s.fileStore.Settle(ctx, prefix) })
+func (s timeoutStore) SyncDirectory(ctx context.Context, prefix string) error {
+	return endsWith(ctx, func() error { return s.fileStore.SyncDirectory(ctx, prefix) })
 }
 
-func (s timeoutStore) Tidy(ctx context.Context, prefix string) error {
-	return endsWith(ctx, func() error { return s.fileStore.Tidy(ctx, prefix) })
+func (s timeoutStore) RemoveEmptyDirectory(ctx context.Context, prefix string) error {
+	return endsWith(ctx, func() error { return s.fileStore.RemoveEmptyDirectory(ctx, prefix) })
 }
 
 func (s timeoutStore) CreateOnce(ctx context.Context, key string, data []byte) error {

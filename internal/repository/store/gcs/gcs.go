@@ -41,8 +41,8 @@ func Open(o store.Options) store.Store {
 		return resticSettings(ctx, p.Name, dir)
 	}
 	return &object.Store{
-		Service: object.Service{Bucket: "bucket " + p.Name, Login: credentialsHint, Answered: parseErrorResponse},
-		Place:   p, Dial: dial, ResticEnvironment: restic,
+		Service:        object.Service{Bucket: "bucket " + p.Name, Login: credentialsHint, Answered: parseErrorResponse},
+		BucketLocation: p, OpenBucket: dial, ResticEnvironment: restic,
 	}
 }
 

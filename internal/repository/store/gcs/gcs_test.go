@@ -212,8 +212,8 @@ func TestKeptUntil(t *testing.T) {
 		t.Fatalf("%+v, %v", list, err)
 	}
 	for i, want := range []time.Time{{}, time.Date(2026, 4, 1, 0, 0, 0, 0, time.UTC), time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)} {
-		if !list[i].Kept.Equal(want) {
-			t.Errorf("%s is kept until %s, want %s", list[i].Key, list[i].Kept, want)
+		if !list[i].RetainedUntil.Equal(want) {
+			t.Errorf("%s is kept until %s, want %s", list[i].Key, list[i].RetainedUntil, want)
 		}
 	}
 }

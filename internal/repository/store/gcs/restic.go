@@ -16,7 +16,7 @@ func resticSettings(ctx context.Context, name, dir string) (map[string]string, e
 	}
 	login, ok := bucket.client.Transport.(tokenTransport)
 	if !ok || bucket.server != "https://storage.googleapis.com" {
-		return nil, store.NotShared("restic supports only storage.googleapis.com")
+		return nil, store.DirectWriteError("restic supports only storage.googleapis.com")
 	}
 	token, err := wait.UntilDone(ctx, login.tokens.Token)
 	if err != nil {

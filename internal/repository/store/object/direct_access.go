@@ -18,9 +18,9 @@ func (s *Store) ResticSettings(ctx context.Context, dir string) (map[string]stri
 	return settings, nil
 }
 
-// LinkAuthorities returns the additional CA certificates that the store trusts, in PEM format, or nil if there are
+// TrustedCAs returns the additional CA certificates that the store trusts, in PEM format, or nil if there are
 // none.
-func (s *Store) LinkAuthorities(ctx context.Context) ([]byte, error) {
+func (s *Store) TrustedCAs(ctx context.Context) ([]byte, error) {
 	if s.LoadCABundle == nil {
 		return nil, nil
 	}

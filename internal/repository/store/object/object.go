@@ -33,12 +33,12 @@ import (
 // fields supply the provider-specific behaviour.
 type Store struct {
 	Service Service
-	Place
+	BucketLocation
 	// MaxParts returns the maximum number of parts in a multipart upload. It is nil if there is no limit.
 	MaxParts func(ctx context.Context, b *blob.Bucket, key string) int64
-	// Dial opens the bucket. It may read credentials from their usual locations, but defers all network requests that
+	// OpenBucket opens the bucket. It may read credentials from their usual locations, but defers all network requests that
 	// can wait.
-	Dial func(context.Context) (*blob.Bucket, error)
+	OpenBucket func(context.Context) (*blob.Bucket, error)
 	// ProbeDeletionSafety implements ProbeSafety, and receives keys that include the store's prefix. It is nil if the
 	// provider has no such test.
 	ProbeDeletionSafety func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety
@@ -94,7 +94,7 @@ func (s *Store) ensureBucketOpen(ctx context.Context) (*blob.Bucket, error) {
 			return b, nil
 		}
 		// The bucket must outlive this call's context, because it refreshes its tokens much later.
-		b, err := s.Dial(context.WithoutCancel(ctx))
+		b, err := s.OpenBucket(context.WithoutCancel(ctx))
 		if err != nil {
 			return nil, s.Service.Explain(err)
 		}
@@ -222,15 +222,15 @@ func (s *Store) List(ctx context.Context, prefix string) ([]store.Object, error)
 		var kept time.Time
 		o.As(&kept) // only some providers list the end of the retention period
 		found = append(found, store.Object{
-			Key: key, Size: o.Size, Modified: o.ModTime, Kept: kept, MD5: hex.EncodeToString(o.MD5),
+			Key: key, Size: o.Size, Modified: o.ModTime, RetainedUntil: kept, MD5: hex.EncodeToString(o.MD5),
 		})
 	}
 	sort.Slice(found, func(i, j int) bool { return found[i].Key < found[j].Key })
 	return found, nil
 }
 
-// Names returns the sorted names of the objects and directories directly below prefix.
-func (s *Store) Names(ctx context.Context, prefix string) ([]string, error) {
+// ListNames returns the sorted names of the objects and directories directly below prefix.
+func (s *Store) ListNames(ctx context.Context, prefix string) ([]string, error) {
 	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return nil, err
@@ -265,16 +265,16 @@ func (s *Store) Remove(ctx context.Context, key string) error {
 	return err
 }
 
-// Settle does nothing, because an object is durable once the server has acknowledged it.
-func (s *Store) Settle(context.Context, string) error { return nil }
+// SyncDirectory does nothing, because an object is durable once the server has acknowledged it.
+func (s *Store) SyncDirectory(context.Context, string) error { return nil }
 
-// Tidy does nothing, because a bucket has no empty directories.
-func (s *Store) Tidy(context.Context, string) error { return nil }
+// RemoveEmptyDirectory does nothing, because a bucket has no empty directories.
+func (s *Store) RemoveEmptyDirectory(context.Context, string) error { return nil }
 
-// SweepParts aborts the unfinished uploads below prefix that isAbandoned selects, such as those of a killed process,
+// AbortAbandonedUploads aborts the unfinished uploads below prefix that isAbandoned selects, such as those of a killed process,
 // and returns their keys. It is no error if the server does not support or permit this, since few credentials grant the
 // right. A lifecycle rule of the bucket then has to remove the uploads.
-func (s *Store) SweepParts(
+func (s *Store) AbortAbandonedUploads(
 	ctx context.Context, prefix string, isAbandoned func(key string, begun time.Time) bool,
 ) ([]string, error) {
 	if s.AbortUploads == nil {
@@ -304,8 +304,8 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// Place is the parsed URL of a repository in object storage: its bucket, key prefix and parameters.
-type Place struct {
+// BucketLocation is the parsed URL of a repository in object storage: its bucket, key prefix and parameters.
+type BucketLocation struct {
 	redactedURL         string     // the URL without credentials, for messages
 	Name                string     // the name of the bucket
 	retriesBusyListings bool       // whether listings are retried for longer than the library retries them
@@ -315,10 +315,10 @@ type Place struct {
 }
 
 // ParseLocation extracts the bucket, the key prefix and the parameters from the URL in a store's options.
-func ParseLocation(o store.Options) Place {
-	p := Place{
-		redactedURL: o.Shown, Name: o.URL.Host, Prefix: strings.Trim(o.URL.Path, "/"), Query: o.URL.Query(),
-		retriesBusyListings: o.Patient,
+func ParseLocation(o store.Options) BucketLocation {
+	p := BucketLocation{
+		redactedURL: o.RedactedURL, Name: o.URL.Host, Prefix: strings.Trim(o.URL.Path, "/"), Query: o.URL.Query(),
+		retriesBusyListings: o.RetryBusyListings,
 	}
 	mebibytes, _ := strconv.ParseInt(p.TakeParameter("part_size"), 10, 64) // repourl has validated the value
 	p.minPartSize = mebibytes << 20
@@ -329,7 +329,7 @@ func ParseLocation(o store.Options) Place {
 }
 
 // TakeParameter returns the value of a URL parameter and removes the parameter from Query, to mark it as handled.
-func (p Place) TakeParameter(name string) string {
+func (p BucketLocation) TakeParameter(name string) string {
 	value := p.Query.Get(name)
 	p.Query.Del(name)
 	return value
@@ -337,22 +337,22 @@ func (p Place) TakeParameter(name string) string {
 
 // TakeBoolParameter returns the value of a boolean URL parameter and removes the parameter from Query. It returns
 // fallback if the parameter is not set.
-func (p Place) TakeBoolParameter(name string, fallback bool) bool {
+func (p BucketLocation) TakeBoolParameter(name string, fallback bool) bool {
 	if value := p.TakeParameter(name); value != "" {
 		return value == "true"
 	}
 	return fallback
 }
 
-// LookAround limits how long the root of a new repository is listed. That listing only helps to detect a wrong URL, so
+// RootListingTimeout limits how long the root of a new repository is listed. That listing only helps to detect a wrong URL, so
 // a slow storage must not keep a backup from being stored.
-var LookAround = 10 * time.Second
+var RootListingTimeout = 10 * time.Second
 
-// ListRootNames returns the names in the store's root by which layout.CheckTop recognises a directory inside a
+// ListRootNames returns the names in the store's root by which layout.CheckIsRepositoryRoot recognises a directory inside a
 // repository: a manifest's name, or backup IDs, which begin with their year. It returns only the first page. Such a
 // directory holds hardly anything else, whereas an unrelated one may hold millions of objects.
 func (s *Store) ListRootNames(ctx context.Context) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, LookAround)
+	ctx, cancel := context.WithTimeout(ctx, RootListingTimeout)
 	defer cancel()
 	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {

@@ -219,7 +219,7 @@ func (s *Store) noConditionalWritesError(cause error) error {
 		Kind: repoerr.ErrNoConditionalWrites, Code: diag.RepositoryUnusable, URL: s.redactedURL,
 		What:   "it does not support conditional writes (If-None-Match: *)",
 		Why:    "Two runs would both believe that they hold the lock",
-		Remedy: store.LockRemedy, Cause: s.Service.Explain(cause),
+		Remedy: store.NoConditionalWritesRemedy, Cause: s.Service.Explain(cause),
 	}
 }
 
@@ -302,10 +302,10 @@ type checksumSupport struct {
 // checksumMismatchCodes are the error codes with which servers reject an upload that does not match its checksum.
 var checksumMismatchCodes = []string{"XAmzContentSHA256Mismatch", "XAmzContentChecksumMismatch", "BadDigest", "InvalidDigest"}
 
-// ChecksUploads reports whether the server verifies checksums. The first call sends a few bytes with a wrong SHA-256,
+// VerifiesChecksums reports whether the server verifies checksums. The first call sends a few bytes with a wrong SHA-256,
 // and then with a wrong MD5. A server that rejects the wrong SHA-256 gets only one request and stores nothing. Each
-// PutChecked then proves that the server also accepts a correct checksum.
-func (s *Store) ChecksUploads(ctx context.Context, probeKey string) bool {
+// PutWithChecksum then proves that the server also accepts a correct checksum.
+func (s *Store) VerifiesChecksums(ctx context.Context, probeKey string) bool {
 	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil || s.PutSingleRequest == nil {
 		return false
@@ -330,9 +330,9 @@ func (s *Store) ChecksUploads(ctx context.Context, probeKey string) bool {
 	return s.checksumSupport.isConfirmed.Load()
 }
 
-// PutChecked stores an object with a single request that carries its checksum. If the request is refused, ChecksUploads
+// PutWithChecksum stores an object with a single request that carries its checksum. If the request is refused, VerifiesChecksums
 // returns false from then on, because the server or a proxy may refuse all such requests.
-func (s *Store) PutChecked(ctx context.Context, key string, content []byte, sum [sha256.Size]byte) error {
+func (s *Store) PutWithChecksum(ctx context.Context, key string, content []byte, sum [sha256.Size]byte) error {
 	bucket, err := s.ensureBucketOpen(ctx)
 	if err != nil {
 		return err

@@ -12,6 +12,6 @@ func TestLostReplies(t *testing.T) {
 	defer func(d time.Duration) { object.Pause = d }(object.Pause)
 	object.Pause = time.Millisecond
 	var loss storetest.ReplyLoss
-	s := s3Store(t, loss.Around(&storetest.S3Objects{Objects: map[string][]byte{}}).ServeHTTP)
+	s := s3Store(t, loss.WrapHandler(&storetest.FakeS3Server{Objects: map[string][]byte{}}).ServeHTTP)
 	storetest.RunLostReplies(t, s, &loss)
 }

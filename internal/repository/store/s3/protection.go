@@ -50,7 +50,7 @@ func probeDeletionSafety(ctx context.Context, b *blob.Bucket, put s3.PutObjectIn
 	if _, err := p.findDeleteMarker(ctx); err != nil || p.deleteMarkerID == nil {
 		return unknownSafetyResult("old versions could not be listed", err)
 	}
-	if s := p.tryDeletingVersions(ctx); s.Result != state.Safe {
+	if s := p.tryDeletingVersions(ctx); s.Result != state.SafetySafe {
 		return s
 	}
 	rules, err := p.client.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: p.bucket})
@@ -170,7 +170,7 @@ func (p *deletionProbe) tryMinIOForceDelete(ctx context.Context) state.Safety {
 	} else if err != nil {
 		return unknownSafetyResult("a forced deletion was not denied", err)
 	}
-	return state.Safety{Result: state.Safe}
+	return state.Safety{Result: state.SafetySafe}
 }
 
 func withHeaderSetToTrue(name string) func(*s3.Options) {
@@ -219,7 +219,7 @@ func lifecycleRuleScope(rule types.LifecycleRule) (prefix string, filtersByTag b
 // for which any rule keeps old versions. A rule that filters by size counts as applying to all objects. So does a rule
 // for old versions that filters by tag, because the credentials may be able to set tags.
 func assessLifecycleRules(rules []types.LifecycleRule, dirs []string) state.Safety {
-	s := state.Safety{Result: state.Safe}
+	s := state.Safety{Result: state.SafetySafe}
 	expiresCurrent := false
 	for _, rule := range rules {
 		prefix, filtersByTag := lifecycleRuleScope(rule)
@@ -252,7 +252,7 @@ func hasErrorCode(err error, codes ...string) bool {
 }
 
 func deletableResult(reason string) state.Safety {
-	return state.Safety{Result: state.Deletable, Reason: reason}
+	return state.Safety{Result: state.SafetyDeletable, Reason: reason}
 }
 
 // unknownSafetyResult returns the result SafetyUnknown for a step of the probe that failed with err. The result is

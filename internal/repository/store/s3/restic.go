@@ -15,7 +15,7 @@ import (
 // credentials of a profile or a role are resolved to access keys on this machine.
 func resticSettings(ctx context.Context, o s3.Options, bucket, dir string) (map[string]string, error) {
 	if o.EndpointOptions.UseFIPSEndpoint == aws.FIPSEndpointStateEnabled {
-		return nil, store.NotShared("restic would not use the FIPS endpoint")
+		return nil, store.DirectWriteError("restic would not use the FIPS endpoint")
 	}
 	endpoint := strings.TrimSuffix(aws.ToString(o.BaseEndpoint), "/")
 	if endpoint == "" {
@@ -26,7 +26,7 @@ func resticSettings(ctx context.Context, o s3.Options, bucket, dir string) (map[
 	}
 	server, err := url.Parse(endpoint)
 	if err != nil || server.Path != "" {
-		return nil, store.NotShared("restic does not support an endpoint with a path")
+		return nil, store.DirectWriteError("restic does not support an endpoint with a path")
 	}
 	credentials, err := o.Credentials.Retrieve(ctx)
 	if err != nil {

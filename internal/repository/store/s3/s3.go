@@ -84,8 +84,8 @@ func Open(o store.Options) store.Store {
 			Bucket: "bucket " + p.Name, Login: credentialsHint, Gentle: true,
 			Answered: parseErrorResponse, IsOutOfParts: isTooManyPartsError,
 		},
-		Place:          p,
-		Dial:           dial,
+		BucketLocation: p,
+		OpenBucket:     dial,
 		BeforeList:     validateListingResponse,
 		NewBeforeWrite: newUploadConfigurer,
 		IgnoredRange:   ignoredRangeRequest,
@@ -122,7 +122,7 @@ func Open(o store.Options) store.Store {
 		},
 		ResticEnvironment: func(ctx context.Context, dir string) (map[string]string, error) {
 			if options.EncryptionType != "" || options.KMSEncryptionID != "" {
-				return nil, store.NotShared("restic does not support ssetype or kmskeyid")
+				return nil, store.DirectWriteError("restic does not support ssetype or kmskeyid")
 			}
 			client, err := connect(ctx)
 			if err != nil {

@@ -34,13 +34,13 @@ func s3Store(t *testing.T, answer http.HandlerFunc) store.Store {
 	t.Helper()
 	server := httptest.NewServer(answer)
 	t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
-	storetest.S3Credentials(t)
+	storetest.SetFakeS3Credentials(t)
 	return Open(storetest.At(t, "s3://bucket/place?endpoint="+server.URL))
 }
 
 func TestContract(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) store.Store {
-		return s3Store(t, (&storetest.S3Objects{Objects: map[string][]byte{}}).ServeHTTP)
+		return s3Store(t, (&storetest.FakeS3Server{Objects: map[string][]byte{}}).ServeHTTP)
 	})
 }
 
@@ -150,7 +150,7 @@ func TestCreateOnceWhoseAnswerWasLost(t *testing.T) {
 				panic(http.ErrAbortHandler)
 			}
 		case q.Method == http.MethodPut:
-			storetest.S3Refusal(412, "PreconditionFailed")(w, q)
+			storetest.S3ErrorHandler(412, "PreconditionFailed")(w, q)
 		default:
 			w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
 			_, _ = w.Write(stored)
@@ -207,7 +207,7 @@ func TestReadingGoesOnWhereItBroke(t *testing.T) {
 func TestALineThatIsGoneForAMinute(t *testing.T) {
 	defer func(d time.Duration) { object.Pause = d }(object.Pause)
 	object.Pause = time.Millisecond
-	server := &storetest.S3Objects{Objects: map[string][]byte{}, Parts: map[string][]byte{}}
+	server := &storetest.FakeS3Server{Objects: map[string][]byte{}, Parts: map[string][]byte{}}
 	s := s3Store(t, server.ServeHTTP)
 	data := storetest.Content(7, object.MinPartSize+1000)
 	server.SetBeforeRequest(storetest.DropRequests(7, func(q *http.Request) bool { return q.URL.Query().Has("partNumber") }))
@@ -225,7 +225,7 @@ func TestALineThatIsGoneForAMinute(t *testing.T) {
 
 func TestUploadThatIsOutOfParts(t *testing.T) {
 	refused := func(number int32) error {
-		bucket, err := s3Store(t, storetest.S3Refusal(400, "")).(*object.Store).Dial(ctx)
+		bucket, err := s3Store(t, storetest.S3ErrorHandler(400, "")).(*object.Store).OpenBucket(ctx)
 		var client *s3.Client
 		if err != nil || !bucket.As(&client) {
 			t.Fatal(err)

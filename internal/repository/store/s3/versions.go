@@ -25,9 +25,9 @@ func listVersions(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([
 	hasTimeInID := map[string]bool{}
 	add := func(list *[]store.Version, key, id *string, modified *time.Time, size *int64, isLatest *bool) {
 		v := store.Version{
-			Object:     store.Object{Key: aws.ToString(key), Size: aws.ToInt64(size), Modified: aws.ToTime(modified)},
-			ID:         aws.ToString(id),
-			IsDeletion: list == &deletions,
+			Object:         store.Object{Key: aws.ToString(key), Size: aws.ToInt64(size), Modified: aws.ToTime(modified)},
+			ID:             aws.ToString(id),
+			IsDeleteMarker: list == &deletions,
 		}
 		if isULID(v.ID) {
 			v.Modified = ulidTime(v.ID)
@@ -55,7 +55,7 @@ func listVersions(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([
 		}
 	}
 	for i, v := range older {
-		if v.ID == store.Unversioned && hasTimeInID[v.Key] {
+		if v.ID == store.NullVersionID && hasTimeInID[v.Key] {
 			older[i].Modified = time.Time{} // this version predates the others, and its true time is lost
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Room returns the size and the free space of the server's file system. It returns nil if the server lacks OpenSSH's
+// DiskSpace returns the size and the free space of the server's file system. It returns nil if the server lacks OpenSSH's
 // statvfs extension, or if the request fails.
-func (s *sftpStore) Room(ctx context.Context) *state.Room {
+func (s *sftpStore) DiskSpace(ctx context.Context) *state.Room {
 	room, _ := callWithReconnect(ctx, s.server, func(c *connection) (*state.Room, error) {
 		if !c.hasOpenSSHExtension("statvfs") {
 			return nil, nil
@@ -17,7 +17,7 @@ func (s *sftpStore) Room(ctx context.Context) *state.Room {
 		if err != nil {
 			return nil, err
 		}
-		return state.RoomOf(disk.Bavail, disk.Blocks, disk.Frsize), nil
+		return state.DiskSpaceFromBlocks(disk.Bavail, disk.Blocks, disk.Frsize), nil
 	})
 	return room
 }

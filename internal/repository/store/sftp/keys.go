@@ -15,7 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
-var _ store.Server = (*sftpStore)(nil)
+var _ store.SSHServer = (*sftpStore)(nil)
 
 // authorizedKeysPaths are the paths at which an SFTP user may see authorized_keys: relative to the initial directory,
 // or at the root if the user is chrooted to the home directory.
@@ -35,7 +35,7 @@ var errNoAuthorizedKeys = errors.New("the login sees no .ssh/authorized_keys, " 
 
 func (s *sftpStore) Login(ctx context.Context) (store.Login, error) {
 	return callWithReconnect(ctx, s.server, func(c *connection) (store.Login, error) {
-		a, err := c.process.Accepted()
+		a, err := c.process.AcceptedLogin()
 		return store.Login{
 			Alias: s.server.target.Host, Host: a.Host, User: a.User, Port: a.Port, HostKey: a.HostKey, IsCA: a.IsCA,
 		}, err

@@ -89,7 +89,7 @@ func isSystemDirectory(e fs.FileInfo) bool {
 	return e.IsDir() && (strings.IndexAny(e.Name(), "@#.") == 0 || e.Name() == "lost+found")
 }
 
-func (s *sftpStore) Names(ctx context.Context, prefix string) ([]string, error) {
+func (s *sftpStore) ListNames(ctx context.Context, prefix string) ([]string, error) {
 	entries, err := s.readDirectory(ctx, prefix)
 	var names []string
 	for _, e := range entries {
@@ -102,4 +102,4 @@ func (s *sftpStore) Names(ctx context.Context, prefix string) ([]string, error) 
 }
 
 // ListRootNames returns the names in the repository's root directory.
-func (s *sftpStore) ListRootNames(ctx context.Context) ([]string, error) { return s.Names(ctx, "") }
+func (s *sftpStore) ListRootNames(ctx context.Context) ([]string, error) { return s.ListNames(ctx, "") }

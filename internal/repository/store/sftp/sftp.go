@@ -96,9 +96,9 @@ func (s *sftpStore) Remove(ctx context.Context, key string) error {
 	}))
 }
 
-// Settle calls fsync on the directory at prefix and on its parents up to the repository's root. OpenSSH supports that.
+// SyncDirectory calls fsync on the directory at prefix and on its parents up to the repository's root. OpenSSH supports that.
 // Other servers can't open a directory as a file, so they are left as they are.
-func (s *sftpStore) Settle(ctx context.Context, prefix string) error {
+func (s *sftpStore) SyncDirectory(ctx context.Context, prefix string) error {
 	return s.server.runWithReconnect(ctx, func(c *connection) error {
 		for dir := s.path(prefix); c.hasOpenSSHExtension("fsync"); dir = path.Dir(dir) {
 			file, err := c.Open(dir)
@@ -116,7 +116,7 @@ func (s *sftpStore) Settle(ctx context.Context, prefix string) error {
 	})
 }
 
-func (s *sftpStore) Tidy(ctx context.Context, prefix string) error {
+func (s *sftpStore) RemoveEmptyDirectory(ctx context.Context, prefix string) error {
 	dir := s.path(prefix)
 	return s.explainFileError(dir, s.server.runWithReconnect(ctx, func(c *connection) error {
 		entries, err := c.ReadDir(dir)
@@ -159,9 +159,9 @@ func (s *sftpStore) MakeRoot(ctx context.Context) (isMade bool, err error) {
 	return isMade, s.explainFileError(s.root, err)
 }
 
-// TryStore checks write access by writing and removing a temporary file in the cluster's directory, or in the root if
+// CheckWritable checks write access by writing and removing a temporary file in the cluster's directory, or in the root if
 // that directory does not exist yet.
-func (s *sftpStore) TryStore(ctx context.Context, cluster string) error {
+func (s *sftpStore) CheckWritable(ctx context.Context, cluster string) error {
 	key := store.ProbeKey(cluster)
 	err := s.server.runWithReconnect(ctx, func(c *connection) error {
 		_, err := c.Stat(s.path(cluster))

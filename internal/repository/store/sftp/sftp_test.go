@@ -88,13 +88,13 @@ func TestMakeRootMakesOneDirectory(t *testing.T) {
 			t.Errorf("made: %v, want %v: %v", isMade, want, err)
 		}
 	}
-	must(t, s.TryStore(t.Context(), "prod"))
+	must(t, s.CheckWritable(t.Context(), "prod"))
 }
 
 func TestOnlyTheOwnerMayRead(t *testing.T) {
 	server := startSSHD(t, internalSFTP+" -u 0")
 	s := server.open(t, "/~")
-	must(t, s.TryStore(t.Context(), "other"))
+	must(t, s.CheckWritable(t.Context(), "other"))
 	must(t, store.WriteAll(t.Context(), s, "prod/a/x", nil))
 	must(t, s.CreateOnce(t.Context(), "prod/y", nil))
 	var got []string
@@ -235,7 +235,7 @@ func TestAFailureIsNeverAnEmptyRepository(t *testing.T) {
 			s := server.open(t, c.path)
 			s.server.timeouts.retryDelay = time.Hour
 			_, listed := s.List(t.Context(), "prod/")
-			_, named := s.Names(t.Context(), "prod/")
+			_, named := s.ListNames(t.Context(), "prod/")
 			_, opened := s.Open(t.Context(), "prod/x")
 			for i, err := range []error{listed, named, opened, s.Remove(t.Context(), "prod/x"), s.CreateOnce(t.Context(), "prod/x", nil)} {
 				if err == nil || errors.Is(err, fs.ErrNotExist) {

@@ -258,12 +258,12 @@ func (s *sftpStore) CreateOnce(ctx context.Context, key string, data []byte) err
 			return s.detectDiskFull(c, writeExclusive(c, w.path, data))
 		})
 		if refusal == nil {
-			return s.Settle(ctx, path.Dir(key))
+			return s.SyncDirectory(ctx, path.Dir(key))
 		}
 		// SFTP has no status code for an existing file, so the file is read to find out.
 		switch existing, err := store.ReadAll(ctx, s, key, int64(len(data))); {
 		case err == nil && bytes.Equal(existing, data):
-			return s.Settle(ctx, path.Dir(key))
+			return s.SyncDirectory(ctx, path.Dir(key))
 		case err == nil || errors.Is(err, repoerr.ErrTooLong):
 			return fmt.Errorf("%s: %w", key, fs.ErrExist)
 		case !errors.Is(err, fs.ErrNotExist):

@@ -47,7 +47,7 @@ func At(t *testing.T, raw string) store.Options {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return store.Options{URL: u, Shown: raw}
+	return store.Options{URL: u, RedactedURL: raw}
 }
 
 // Keys returns the keys below a prefix, with spaces between them.
@@ -76,7 +76,7 @@ func contractLooking(t *testing.T, s store.Store) {
 	if got := Keys(t, s, "prod/"); got != "" {
 		t.Error(got)
 	}
-	if list, err := s.Names(t.Context(), ""); err != nil || len(list) != 0 {
+	if list, err := s.ListNames(t.Context(), ""); err != nil || len(list) != 0 {
 		t.Error(list, err)
 	}
 	if _, err := s.Open(t.Context(), "prod/x"); !errors.Is(err, fs.ErrNotExist) {
@@ -85,7 +85,7 @@ func contractLooking(t *testing.T, s store.Store) {
 	if err := s.Remove(t.Context(), "prod/x"); err != nil {
 		t.Errorf("removing an absent object: %v", err)
 	}
-	if err := s.Tidy(t.Context(), "prod/"); err != nil {
+	if err := s.RemoveEmptyDirectory(t.Context(), "prod/"); err != nil {
 		t.Error(err)
 	}
 }
@@ -105,7 +105,7 @@ func contractRoundTrip(t *testing.T, s store.Store) {
 	if err := store.WriteAll(t.Context(), s, "prodigal/a/x", data); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Settle(t.Context(), "prod/a/"); err != nil {
+	if err := s.SyncDirectory(t.Context(), "prod/a/"); err != nil {
 		t.Error(err)
 	}
 	got, err := store.ReadAll(t.Context(), s, "prod/a/x", 1<<20)
@@ -190,7 +190,7 @@ func contractNames(t *testing.T, s store.Store) {
 		}
 	}
 	for prefix, want := range map[string]string{"": "prod prodigal", "prod/": "a b", "prod/a/": "x y", "none/": ""} {
-		if list, err := s.Names(t.Context(), prefix); err != nil || strings.Join(list, " ") != want {
+		if list, err := s.ListNames(t.Context(), prefix); err != nil || strings.Join(list, " ") != want {
 			t.Errorf("below %q: %v, %v", prefix, list, err)
 		}
 	}
@@ -200,7 +200,7 @@ func contractRemove(t *testing.T, s store.Store) {
 	if err := store.WriteAll(t.Context(), s, "prod/a/x", []byte("x")); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Tidy(t.Context(), "prod/a/"); err != nil {
+	if err := s.RemoveEmptyDirectory(t.Context(), "prod/a/"); err != nil {
 		t.Fatal(err)
 	}
 	if Keys(t, s, "prod/") != "prod/a/x" {
@@ -209,10 +209,10 @@ func contractRemove(t *testing.T, s store.Store) {
 	if err := s.Remove(t.Context(), "prod/a/x"); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Tidy(t.Context(), "prod/a/"); err != nil {
+	if err := s.RemoveEmptyDirectory(t.Context(), "prod/a/"); err != nil {
 		t.Fatal(err)
 	}
-	if list, err := s.Names(t.Context(), "prod/"); err != nil || len(list) != 0 {
+	if list, err := s.ListNames(t.Context(), "prod/"); err != nil || len(list) != 0 {
 		t.Errorf("%v, %v", list, err)
 	}
 }

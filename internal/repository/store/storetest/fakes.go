@@ -20,35 +20,35 @@ import (
 
 // FakeTime is a fake clock that advances only when its Sleep function is called.
 type FakeTime struct {
-	At     time.Time // the current time
-	Asleep func()    // called after each sleep, unless it is nil
+	Now     time.Time // the current time
+	OnSleep func()    // called after each sleep, unless it is nil
 }
 
 // Clock returns a wait.Clock that reads and advances the fake time.
 func (f *FakeTime) Clock() wait.Clock {
 	return wait.Clock{
-		Now: func() time.Time { return f.At },
+		Now: func() time.Time { return f.Now },
 		Sleep: func(_ context.Context, d time.Duration) error {
-			f.At = f.At.Add(d)
-			if f.Asleep != nil {
-				f.Asleep()
+			f.Now = f.Now.Add(d)
+			if f.OnSleep != nil {
+				f.OnSleep()
 			}
 			return nil
 		},
 	}
 }
 
-// Retaining wraps a Store to simulate a retention policy. It accepts new objects, but refuses to overwrite or remove
+// RetentionStore wraps a Store to simulate a retention policy. It accepts new objects, but refuses to overwrite or remove
 // them for a day.
-type Retaining struct {
+type RetentionStore struct {
 	store.Store
-	Clock wait.Clock
-	Until map[string]time.Time // the end of each object's retention period, by key
+	Clock         wait.Clock
+	RetainedUntil map[string]time.Time // the end of each object's retention period, by key
 }
 
-func (k *Retaining) checkNotRetained(ctx context.Context, key string) error {
+func (k *RetentionStore) checkNotRetained(ctx context.Context, key string) error {
 	_, err := store.ReadAll(ctx, k.Store, key, 1<<20)
-	if errors.Is(err, fs.ErrNotExist) || !k.Clock.Now().Before(k.Until[key]) {
+	if errors.Is(err, fs.ErrNotExist) || !k.Clock.Now().Before(k.RetainedUntil[key]) {
 		return nil
 	}
 	return fmt.Errorf("a retention policy keeps %s: %w", key, store.ErrProtected)
@@ -56,33 +56,33 @@ func (k *Retaining) checkNotRetained(ctx context.Context, key string) error {
 
 // Create starts an object that is retained for a day. It returns store.ErrProtected if the key holds an object that is
 // still retained.
-func (k *Retaining) Create(ctx context.Context, key string) (store.Writer, error) {
+func (k *RetentionStore) Create(ctx context.Context, key string) (store.Writer, error) {
 	if err := k.checkNotRetained(ctx, key); err != nil {
 		return nil, err
 	}
-	k.Until[key] = k.Clock.Now().Add(24 * time.Hour)
+	k.RetainedUntil[key] = k.Clock.Now().Add(24 * time.Hour)
 	return k.Store.Create(ctx, key)
 }
 
 // CreateOnce creates an object if its key is free, and retains the new object for a day.
-func (k *Retaining) CreateOnce(ctx context.Context, key string, data []byte) error {
+func (k *RetentionStore) CreateOnce(ctx context.Context, key string, data []byte) error {
 	err := k.Store.CreateOnce(ctx, key, data)
 	if err == nil {
-		k.Until[key] = k.Clock.Now().Add(24 * time.Hour)
+		k.RetainedUntil[key] = k.Clock.Now().Add(24 * time.Hour)
 	}
 	return err
 }
 
 // Remove deletes an object, or returns store.ErrProtected if the object is still retained.
-func (k *Retaining) Remove(ctx context.Context, key string) error {
+func (k *RetentionStore) Remove(ctx context.Context, key string) error {
 	if err := k.checkNotRetained(ctx, key); err != nil {
 		return err
 	}
 	return k.Store.Remove(ctx, key)
 }
 
-// S3Objects is a fake S3 server that keeps its objects in memory.
-type S3Objects struct {
+// FakeS3Server is a fake S3 server that keeps its objects in memory.
+type FakeS3Server struct {
 	Mu            sync.Mutex
 	Objects       map[string][]byte
 	Parts         map[string][]byte
@@ -91,14 +91,14 @@ type S3Objects struct {
 
 // SetBeforeRequest sets the function that is called before each request is handled. It is safe to call while the server
 // runs.
-func (s *S3Objects) SetBeforeRequest(before func(*http.Request)) {
+func (s *FakeS3Server) SetBeforeRequest(before func(*http.Request)) {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
 	s.beforeRequest = before
 }
 
 // ServeHTTP handles S3's requests for listing, reading, writing and deleting objects, and for multipart uploads.
-func (s *S3Objects) ServeHTTP(w http.ResponseWriter, q *http.Request) {
+func (s *FakeS3Server) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	body, err := io.ReadAll(q.Body)
 	s.Mu.Lock()
 	before := s.beforeRequest
@@ -125,20 +125,20 @@ func (s *S3Objects) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		s.Objects[key] = s.concatenateParts()
 		fmt.Fprint(w, "<CompleteMultipartUploadResult><ETag>whole</ETag></CompleteMultipartUploadResult>")
 	case q.Method == http.MethodPut && exists && q.Header.Get("If-None-Match") != "":
-		S3Refusal(412, "PreconditionFailed")(w, q)
+		S3ErrorHandler(412, "PreconditionFailed")(w, q)
 	case q.Method == http.MethodPut:
 		s.Objects[key] = body
 	case q.Method == http.MethodDelete:
 		delete(s.Objects, key)
 		w.WriteHeader(http.StatusNoContent)
 	case !exists:
-		S3Refusal(404, "NoSuchKey")(w, q)
+		S3ErrorHandler(404, "NoSuchKey")(w, q)
 	default:
 		http.ServeContent(w, q, "", time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC), bytes.NewReader(data))
 	}
 }
 
-func (s *S3Objects) concatenateParts() (whole []byte) {
+func (s *FakeS3Server) concatenateParts() (whole []byte) {
 	var numbers []string
 	for n := range s.Parts {
 		numbers = append(numbers, n)
@@ -150,7 +150,7 @@ func (s *S3Objects) concatenateParts() (whole []byte) {
 	return whole
 }
 
-func (s *S3Objects) writeListing(w http.ResponseWriter, prefix, delimiter string) {
+func (s *FakeS3Server) writeListing(w http.ResponseWriter, prefix, delimiter string) {
 	fmt.Fprint(w, "<ListBucketResult><Name>bucket</Name>")
 	isListed := map[string]bool{}
 	for key, data := range s.Objects {
@@ -169,8 +169,8 @@ func (s *S3Objects) writeListing(w http.ResponseWriter, prefix, delimiter string
 	fmt.Fprint(w, "</ListBucketResult>")
 }
 
-// S3Credentials sets dummy AWS credentials in the test's environment, and hides the machine's real AWS configuration.
-func S3Credentials(t *testing.T) {
+// SetFakeS3Credentials sets dummy AWS credentials in the test's environment, and hides the machine's real AWS configuration.
+func SetFakeS3Credentials(t *testing.T) {
 	for name, value := range map[string]string{
 		"AWS_ACCESS_KEY_ID": "AKIAEXAMPLE", "AWS_SECRET_ACCESS_KEY": "hush", "AWS_EC2_METADATA_DISABLED": "true",
 		"AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null",
@@ -180,8 +180,8 @@ func S3Credentials(t *testing.T) {
 	}
 }
 
-// S3Refusal returns a handler that answers every request with the given HTTP status and S3 error code.
-func S3Refusal(status int, code string) http.HandlerFunc {
+// S3ErrorHandler returns a handler that answers every request with the given HTTP status and S3 error code.
+func S3ErrorHandler(status int, code string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/xml")
 		w.WriteHeader(status)

@@ -27,8 +27,8 @@ func (l *ReplyLoss) DropNthReplyDuring(nth int, f func()) bool {
 	return l.countdown.Swap(0) <= 0
 }
 
-// Around wraps a handler so that the connection is closed instead of sending the reply that is to be dropped.
-func (l *ReplyLoss) Around(server http.Handler) http.Handler {
+// WrapHandler wraps a handler so that the connection is closed instead of sending the reply that is to be dropped.
+func (l *ReplyLoss) WrapHandler(server http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if !l.ShouldDropReply() {
 			server.ServeHTTP(w, q)
@@ -82,7 +82,7 @@ func (c idempotenceCase) check(t *testing.T, s store.Store, prefix string, deliv
 			t.Errorf("%s %s: got %v, want %v", c.name, key, err, c.wantErr)
 		}
 	})
-	got, err := store.ReadAll(t.Context(), s, key, store.RecordLimit)
+	got, err := store.ReadAll(t.Context(), s, key, store.MaxRecordSize)
 	if isAbsent := errors.Is(err, fs.ErrNotExist); string(got) != c.contentAfter || isAbsent != (c.contentAfter == "") {
 		t.Errorf("after %s %s, it holds %q: %v", c.name, key, got, err)
 	}

@@ -76,7 +76,7 @@ func (o *container) execute(args []string) (stdout, stderr string, status int) {
 	case calls("copy"):
 		copied := mustGet(unpack(o.data().pack("", nil)))
 		copied.write("backup_label", "START WAL LOCATION")
-		return copied.pack("", nil).String(), database.WholeMark + "\n", 0
+		return copied.pack("", nil).String(), database.CopyCompleteMarker + "\n", 0
 	}
 	return "", "not found\n", 127
 }

@@ -54,7 +54,7 @@ func (c *Cluster) newMachine(name, address string) *machine {
 }
 
 func (m *machine) isOnShare(name string) bool {
-	return m.hasShare && state.Within(name, simulator.SharePath)
+	return m.hasShare && state.IsPathWithin(name, simulator.SharePath)
 }
 
 func (m *machine) fileSystem(name string) (root *inode, relative string) {
@@ -160,9 +160,9 @@ func (l *login) HostKey() string                                    { return "SH
 func (*login) Answers() bool                                        { return false }
 func (*login) IsBehindJump(context.Context) bool                    { return false }
 func (*login) Patience() time.Duration                              { return 2 * time.Minute }
-func (*login) Ready(context.Context) error                          { return nil }
+func (*login) PrepareSocketRelay(context.Context) error             { return nil }
 func (*login) Took() time.Time                                      { return time.Time{} }
-func (*login) SeparateBulk()                                        {}
+func (*login) UseSeparateBulkConnections()                          {}
 func (*login) EngineSocket(context.Context, string) (string, error) { return engineSocket, nil }
 
 func (l *login) DialSocket(ctx context.Context, _ string) (net.Conn, error) {
@@ -190,7 +190,7 @@ func (l *login) DialTCP(ctx context.Context, address string) (ssh.TCPAnswer, err
 	})
 }
 
-func (l *login) DialAll(ctx context.Context, addresses []string) (_ map[string]ssh.TCPAnswer, err error) {
+func (l *login) DialTCPAll(ctx context.Context, addresses []string) (_ map[string]ssh.TCPAnswer, err error) {
 	answers := map[string]ssh.TCPAnswer{}
 	for _, address := range addresses {
 		if answers[address], err = l.DialTCP(ctx, address); err != nil {

@@ -35,7 +35,7 @@ func (l *login) OpenSource(ctx context.Context, _ string, source host.DataSource
 	return stream, err
 }
 
-func (l *login) OpenPaused(ctx context.Context, machineID string, c host.PausedCopy) (io.ReadCloser, error) {
+func (l *login) OpenPausedCopy(ctx context.Context, machineID string, c host.PausedCopy) (io.ReadCloser, error) {
 	return l.OpenSource(ctx, machineID, host.DataSource{Path: c.Directory, Exclude: c.Exclude})
 }
 
@@ -48,7 +48,7 @@ func (l *login) ReadyData(ctx context.Context, _ host.DataRestore) error {
 }
 
 func (m *machine) restoreRecord(id string) *state.HostRestore {
-	return lists.Pointer(m.records.DataRestores, func(r *state.HostRestore) bool { return r.ID == id })
+	return lists.FindPointer(m.records.DataRestores, func(r *state.HostRestore) bool { return r.ID == id })
 }
 
 func (m *machine) isRestored(id string) bool {
@@ -159,17 +159,17 @@ func (l *login) ForgetData(ctx context.Context, r host.DataRestore) (isReplaced 
 }
 
 // RestoreFiles adds the missing files. None is replaced, since a simulated file never changes.
-func (l *login) RestoreFiles(ctx context.Context, r host.FilesRestore) (done host.FilesRestored, err error) {
+func (l *login) RestoreFiles(ctx context.Context, r host.FilesRestore) (done host.FilesRestoreResult, err error) {
 	var archive bytes.Buffer
-	if err := r.Write(&archive); err != nil {
+	if err := r.WriteArchive(&archive); err != nil {
 		return done, err
 	}
-	if err := r.Replacing(); err != nil {
+	if err := r.BeforeReplace(); err != nil {
 		return done, err
 	}
 	err = l.change(ctx, "RestoreFiles", r.MachineID, r.Token, func(m *machine) {
-		m.beginRestore(state.HostRestore{ID: r.ID, Cluster: r.Cluster, Place: r.Place, Phase: state.RestoreDone, IsPartial: true})
-		place := m.makeDirectory(r.Place)
+		m.beginRestore(state.HostRestore{ID: r.ID, Cluster: r.Cluster, Place: r.TargetDir, Phase: state.RestoreDone, IsPartial: true})
+		place := m.makeDirectory(r.TargetDir)
 		for name, file := range mustGet(unpack(&archive)).files() {
 			if place.find(name) != nil {
 				done.Unchanged++
@@ -191,7 +191,7 @@ func (l *login) MakeDirectory(ctx context.Context, g host.Guard, e state.Exclude
 }
 
 func (*login) RestoredVolume(context.Context, string) (string, error) { return "", nil }
-func (*login) ExcludedFileIn(context.Context, string, string, []string) (string, error) {
+func (*login) FindExcludedFile(context.Context, string, string, []string) (string, error) {
 	return "", nil
 }
 func (*login) MakeLinks(context.Context, host.Guard, []state.Link) error { return nil }
@@ -199,10 +199,10 @@ func (*login) MakeLinks(context.Context, host.Guard, []state.Link) error { retur
 // disks never lose a write.
 type disks struct{ login *login }
 
-func (l *login) Disks(string) host.DiskSyncer                             { return disks{l} }
-func (d disks) Sync(ctx context.Context, _ time.Time) error               { return d.login.ping(ctx, "Sync") }
-func (disks) Load(_ context.Context, _ []string, load func() error) error { return load() }
-func (disks) TornImages(context.Context) ([]string, error)                { return nil, nil }
+func (l *login) Disks(string) host.DiskSyncer                                          { return disks{l} }
+func (d disks) Sync(ctx context.Context, _ time.Time) error                            { return d.login.ping(ctx, "Sync") }
+func (disks) LoadImagesAndSync(_ context.Context, _ []string, load func() error) error { return load() }
+func (disks) PossiblyCorruptImages(context.Context) ([]string, error)                  { return nil, nil }
 
 // The helper can be installed, but does not run. So requeen stores full archives, and restores one source at a time.
 
@@ -214,14 +214,14 @@ func (l *login) helperError() error {
 	return &host.HelperError{Node: l.target.Name, Helper: "requeen", Err: errors.ErrUnsupported}
 }
 
-func (l *login) ResticPassword(context.Context, string, string, string) (string, error) {
+func (l *login) EnsureResticPassword(context.Context, string, string, string) (string, error) {
 	return "", l.helperError()
 }
 
-func (l *login) BeginTogether(context.Context, []host.Unpacking) (host.Begun, error) {
-	return host.Begun{}, l.helperError()
+func (l *login) BeginRestoreBatch(context.Context, []host.RestoreWithArchive) (host.RestoreBatch, error) {
+	return host.RestoreBatch{}, l.helperError()
 }
 
-func (*login) Restic(context.Context) (string, error)                    { return "/usr/bin/restic", nil }
-func (*login) ResticPasswords(context.Context, string) ([]string, error) { return nil, nil }
-func (*login) CopyKeys(context.Context, string) ([]string, error)        { return nil, nil }
+func (*login) EnsureRestic(context.Context) (string, error)               { return "/usr/bin/restic", nil }
+func (*login) ResticPasswords(context.Context, string) ([]string, error)  { return nil, nil }
+func (*login) ListMoveCopyKeys(context.Context, string) ([]string, error) { return nil, nil }

@@ -53,7 +53,7 @@ func (m *machine) copyOfRecords() state.Host {
 	return h
 }
 
-func (l *login) Paths(ctx context.Context, paths []string) host.PathReport {
+func (l *login) InspectPaths(ctx context.Context, paths []string) host.PathReport {
 	report := host.PathReport{Paths: lists.Map(paths, func(name string) state.LocalPath { return state.LocalPath{Path: name} })}
 	_ = l.do(ctx, "Paths", func(m *machine) error { // without an answer the paths have no kind
 		report.Paths = lists.Map(paths, m.describePath)
@@ -78,15 +78,15 @@ func (m *machine) describePath(name string) state.LocalPath {
 	return p
 }
 
-func (l *login) Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64 {
+func (l *login) MeasureSizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64 {
 	sizes := map[string]int64{}
-	for i, measured := range l.MeasureCopies(ctx, paths, limit) {
+	for i, measured := range l.MeasureDirectories(ctx, paths, limit) {
 		sizes[paths[i]] = measured.Bytes
 	}
 	return sizes
 }
 
-func (l *login) MeasureCopies(ctx context.Context, dirs []string, _ time.Duration) []state.LocalCopy {
+func (l *login) MeasureDirectories(ctx context.Context, dirs []string, _ time.Duration) []state.LocalCopy {
 	copies := make([]state.LocalCopy, len(dirs))
 	_ = l.do(ctx, "MeasureCopies", func(m *machine) error { // without an answer the copies are not measured
 		for i, name := range dirs {
@@ -104,7 +104,7 @@ func (dir *inode) identity() state.DirectoryIdentity {
 	return state.DirectoryIdentity{Inode: fmt.Sprint(dir.number), BornAt: dir.born.UTC()}
 }
 
-func (l *login) Directories(ctx context.Context, paths []string, mounts []host.ContainerPath) host.DirectoryReport {
+func (l *login) IdentifyDirectories(ctx context.Context, paths []string, mounts []host.ContainerPath) host.DirectoryReport {
 	report := host.DirectoryReport{Identities: map[string]state.DirectoryIdentity{}}
 	_ = l.do(ctx, "Directories", func(m *machine) error { // without an answer the directories are not identified
 		for _, name := range paths {
@@ -112,8 +112,8 @@ func (l *login) Directories(ctx context.Context, paths []string, mounts []host.C
 				report.Identities[name] = dir.identity()
 			}
 		}
-		report.HasMounts = len(mounts) > 0
-		report.MountedLate = lists.Filter(mounts, func(p host.ContainerPath) bool {
+		report.HasMountTables = len(mounts) > 0
+		report.StaleMounts = lists.Filter(mounts, func(p host.ContainerPath) bool {
 			o := m.container(p.Container)
 			return o != nil && o.isRunning && !slices.Contains(o.mounted, m.find(p.Path))
 		})
@@ -164,12 +164,12 @@ func (l *login) BesideEach(ctx context.Context, machineID string, places, dirs [
 	return names, nil
 }
 
-func (l *login) Mounters(ctx context.Context, _ string, places []string) ([][]host.Mounter, error) {
-	return ask(ctx, l, "Mounters", func(m *machine) [][]host.Mounter {
-		return lists.Map(places, func(place string) (found []host.Mounter) {
+func (l *login) FindMountingProcesses(ctx context.Context, _ string, places []string) ([][]host.MountingProcess, error) {
+	return ask(ctx, l, "Mounters", func(m *machine) [][]host.MountingProcess {
+		return lists.Map(places, func(place string) (found []host.MountingProcess) {
 			for _, o := range m.containers {
 				if o.isRunning && slices.Contains(o.mounted, m.find(place)) {
-					found = append(found, host.Mounter{PID: strconv.Itoa(o.pid), Cgroup: "/docker-" + o.id + ".scope"})
+					found = append(found, host.MountingProcess{PID: strconv.Itoa(o.pid), Cgroup: "/docker-" + o.id + ".scope"})
 				}
 			}
 			return found
@@ -177,7 +177,7 @@ func (l *login) Mounters(ctx context.Context, _ string, places []string) ([][]ho
 	})
 }
 
-func (l *login) Inside(ctx context.Context, _ string, mounts []state.LiveMount) ([]state.LiveMount, error) {
+func (l *login) InspectLiveMounts(ctx context.Context, _ string, mounts []state.LiveMount) ([]state.LiveMount, error) {
 	return ask(ctx, l, "Inside", func(m *machine) []state.LiveMount {
 		return lists.Map(mounts, func(live state.LiveMount) state.LiveMount {
 			o := m.container(live.Container)
@@ -195,22 +195,24 @@ func (l *login) Inside(ctx context.Context, _ string, mounts []state.LiveMount) 
 	})
 }
 
-func (l *login) Databases(ctx context.Context, dir string) (host.Databases, error) {
-	return ask(ctx, l, "Databases", func(m *machine) host.Databases {
-		found := host.Databases{Servers: m.databaseServers(), Directory: dir, At: time.Now()}
+func (l *login) FindDatabases(ctx context.Context, dir string) (host.DatabaseReport, error) {
+	return ask(ctx, l, "Databases", func(m *machine) host.DatabaseReport {
+		found := host.DatabaseReport{Servers: m.databaseServers(), Directory: dir, SearchedAt: time.Now()}
 		if dir != "" && m.find(dir+"/PG_VERSION") != nil {
-			found.Markers = []string{"./PG_VERSION"}
+			found.MarkerFiles = []string{"./PG_VERSION"}
 		}
 		return found
 	})
 }
 
-func (*login) DiskUsage(context.Context, string, time.Duration) int64           { return 0 }
-func (*login) ErlangNodes(context.Context, []string) ([]host.ErlangNode, error) { return nil, nil }
-func (*login) ListeningPorts(context.Context) (map[string][]int, error)         { return nil, nil }
-func (*login) RegistryLogin(context.Context, string) string                     { return "" }
-func (*login) HasRoom(context.Context, string, int64) error                     { return nil }
+func (*login) DiskUsage(context.Context, string, time.Duration) int64 { return 0 }
+func (*login) FindErlangNodeDirs(context.Context, []string) ([]host.ErlangNodeDir, error) {
+	return nil, nil
+}
+func (*login) ListeningPorts(context.Context) (map[string][]int, error) { return nil, nil }
+func (*login) RegistryLogin(context.Context, string) string             { return "" }
+func (*login) CheckFreeSpace(context.Context, string, int64) error      { return nil }
 
-func (l *login) Program(ctx context.Context, _ string) (state.Program, error) {
+func (l *login) ProgramWithLibraries(ctx context.Context, _ string) (state.Program, error) {
 	return state.Program{}, l.ping(ctx, "Program")
 }

@@ -34,13 +34,13 @@ func (l *login) TakeSchedule(ctx context.Context, _, backup, machineID string, t
 	return l.change(ctx, "TakeSchedule", machineID, token, func(m *machine) { m.removeSchedule(backup) })
 }
 
-func (*login) CarryHelpers(context.Context, []string) ([]byte, error) { return nil, nil }
+func (*login) UploadHelpersForPlatforms(context.Context, []string) ([]byte, error) { return nil, nil }
 
-func (l *login) Rehearse(ctx context.Context, _ host.Schedule) (host.RehearsalResult, error) {
+func (l *login) RunPreflightCheck(ctx context.Context, _ host.Schedule) (host.RehearsalResult, error) {
 	return host.RehearsalResult{}, l.ping(ctx, "Rehearse")
 }
 
-func (l *login) MarkSchedule(ctx context.Context, s host.Schedule, verdict string) error {
+func (l *login) RecordPreflightVerdict(ctx context.Context, s host.Schedule, verdict string) error {
 	return l.change(ctx, "MarkSchedule", s.MachineID, s.Token, func(m *machine) {
 		installed := m.records.Schedule(s.Cluster, s.Backup)
 		installed.Rehearsal = verdict
@@ -50,14 +50,14 @@ func (l *login) MarkSchedule(ctx context.Context, s host.Schedule, verdict strin
 	})
 }
 
-func (l *login) RecordProtection(ctx context.Context, _, _ string, record state.AppliedProtection) error {
+func (l *login) WriteAppliedProtection(ctx context.Context, _, _ string, record state.AppliedProtection) error {
 	return l.do(ctx, "RecordProtection", func(m *machine) error {
 		m.records.Protection = &record
 		return nil
 	})
 }
 
-func (l *login) MakeKey(ctx context.Context, a host.AccessOf) (string, error) {
+func (l *login) EnsureScheduleKey(ctx context.Context, a host.ScheduleGuard) (string, error) {
 	key := state.ScheduleKey{Cluster: a.Cluster, Backup: a.Backup, Public: "ssh-ed25519 " + digest(a.MachineID+a.Backup)}
 	return key.Public, l.change(ctx, "MakeKey", a.MachineID, a.Token, func(m *machine) {
 		if access := &m.records.Access; access.Key(a.Cluster, a.Backup) == nil {
@@ -66,14 +66,14 @@ func (l *login) MakeKey(ctx context.Context, a host.AccessOf) (string, error) {
 	})
 }
 
-func (l *login) RemoveKey(ctx context.Context, a host.AccessOf) error {
+func (l *login) RemoveScheduleKey(ctx context.Context, a host.ScheduleGuard) error {
 	return l.change(ctx, "RemoveKey", a.MachineID, a.Token, func(m *machine) {
 		m.records.Access.Keys = lists.Filter(m.records.Access.Keys, func(k state.ScheduleKey) bool { return k.Backup != a.Backup })
 	})
 }
 
 // setRoutes replaces a key's routes to one node.
-func (l *login) setRoutes(ctx context.Context, a host.AccessOf, node string, routes ...state.Route) error {
+func (l *login) setRoutes(ctx context.Context, a host.ScheduleGuard, node string, routes ...state.Route) error {
 	return l.change(ctx, "PutRoute", a.MachineID, a.Token, func(m *machine) {
 		if key := m.records.Access.Key(a.Cluster, a.Backup); key != nil {
 			key.Routes = append(lists.Filter(key.Routes, func(r state.Route) bool { return r.Node != node }), routes...)
@@ -81,26 +81,28 @@ func (l *login) setRoutes(ctx context.Context, a host.AccessOf, node string, rou
 	})
 }
 
-func (l *login) PutRoute(ctx context.Context, a host.AccessOf, r state.Route, hostKeys []string) error {
+func (l *login) AddSSHRoute(ctx context.Context, a host.ScheduleGuard, r state.Route, hostKeys []string) error {
 	r.HostKeys = hostKeys
 	return l.setRoutes(ctx, a, r.Node, r)
 }
 
-func (l *login) RemoveRoute(ctx context.Context, a host.AccessOf, node string) error {
+func (l *login) RemoveSSHRoute(ctx context.Context, a host.ScheduleGuard, node string) error {
 	return l.setRoutes(ctx, a, node)
 }
 
 // setGrants replaces the authorized keys of one schedule.
-func (l *login) setGrants(ctx context.Context, a host.AccessOf, grants ...state.Grant) error {
+func (l *login) setGrants(ctx context.Context, a host.ScheduleGuard, grants ...state.Grant) error {
 	return l.change(ctx, "Grant", a.MachineID, a.Token, func(m *machine) {
 		others := lists.Filter(m.records.Access.Grants, func(g state.Grant) bool { return g.Backup != a.Backup })
 		m.records.Access.Grants = append(others, grants...)
 	})
 }
 
-func (l *login) Grant(ctx context.Context, a host.AccessOf, user, from, public string) (hostKeys []string, _ error) {
-	line := state.AuthorizedLine(a.Cluster, a.Backup, from, public)
+func (l *login) AuthorizeScheduleKey(ctx context.Context, a host.ScheduleGuard, user, from, public string) (hostKeys []string, _ error) {
+	line := state.AuthorizedKeysLine(a.Cluster, a.Backup, from, public)
 	return []string{l.HostKey()}, l.setGrants(ctx, a, state.Grant{Cluster: a.Cluster, Backup: a.Backup, User: user, Line: line})
 }
 
-func (l *login) Revoke(ctx context.Context, a host.AccessOf) error { return l.setGrants(ctx, a) }
+func (l *login) RevokeScheduleKey(ctx context.Context, a host.ScheduleGuard) error {
+	return l.setGrants(ctx, a)
+}

@@ -110,10 +110,10 @@ func (c *Cluster) RemoveHolds(name string) {
 func (l *login) recover(ctx context.Context, call string, s host.Surgery, f func(*machine, *state.HostRecovery)) error {
 	return l.change(ctx, call, s.MachineID, s.Token, func(m *machine) {
 		isOwn := func(r *state.HostRecovery) bool { return r.ID == s.ID }
-		if lists.Pointer(m.records.Recoveries, isOwn) == nil {
+		if lists.FindPointer(m.records.Recoveries, isOwn) == nil {
 			m.records.Recoveries = append(m.records.Recoveries, state.HostRecovery{ID: s.ID, Cluster: s.Cluster, Phase: state.RecoveryBegun})
 		}
-		f(m, lists.Pointer(m.records.Recoveries, isOwn))
+		f(m, lists.FindPointer(m.records.Recoveries, isOwn))
 	})
 }
 

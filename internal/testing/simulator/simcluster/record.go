@@ -6,7 +6,7 @@ import (
 	"github.com/moby/swarmkit/v2/manager/state/store"
 )
 
-func (l *login) WriteRecordCopy(ctx context.Context, _, _, text string) error {
+func (l *login) WriteStateRecordCopy(ctx context.Context, _, _, text string) error {
 	return l.do(ctx, "WriteRecordCopy", func(m *machine) error {
 		m.records.RecordCopy = text
 		return nil

@@ -109,7 +109,7 @@ func (b *bucket) List(ctx context.Context, prefix string) (list []store.Object, 
 	return list, err
 }
 
-func (b *bucket) Names(ctx context.Context, prefix string) ([]string, error) {
+func (b *bucket) ListNames(ctx context.Context, prefix string) ([]string, error) {
 	list, err := b.List(ctx, prefix)
 	return lists.Set(lists.Map(list, func(o store.Object) string { return components(o.Key[len(prefix):])[0] })), err
 }
@@ -121,6 +121,6 @@ func (b *bucket) Remove(ctx context.Context, key string) error {
 	})
 }
 
-func (*bucket) Settle(context.Context, string) error { return nil }
-func (*bucket) Tidy(context.Context, string) error   { return nil }
-func (*bucket) Close() error                         { return nil }
+func (*bucket) SyncDirectory(context.Context, string) error        { return nil }
+func (*bucket) RemoveEmptyDirectory(context.Context, string) error { return nil }
+func (*bucket) Close() error                                       { return nil }

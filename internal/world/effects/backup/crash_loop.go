@@ -31,12 +31,12 @@ func (room *Effects) markCrashLoopingDatabases(ctx context.Context, req ports.St
 	return parallel.Map(req.Data, reach.MaxConcurrentNodes, func(stored ports.StoredData) ports.StoredData {
 		d := &stored.Data
 		planned := d.Crashing
-		silent := verdict.SilentServers(*d, req.Services, earlier)
+		silent := verdict.UnresponsiveServers(*d, req.Services, earlier)
 		d.Crashing = nil
 		for _, server := range silent {
 			d.Silent = append(d.Silent, server.Name)
 			wasCrashing := slices.Contains(planned, server.Name)
-			query := func() (map[int]state.Starts, error) { return room.queryStartHistory(ctx, req, *d, server.Name) }
+			query := func() (map[int]state.StartHistory, error) { return room.queryStartHistory(ctx, req, *d, server.Name) }
 			switch result := watchForCrashLoop(ctx, query, wasCrashing, reportWait); {
 			case result == health.StaysUp:
 				d.Steady = append(d.Steady, server.Name)
@@ -50,7 +50,7 @@ func (room *Effects) markCrashLoopingDatabases(ctx context.Context, req ports.St
 
 // isCrashing reports whether a server that was not seen to stay up counts as crashing. A program that is only presumed
 // to be a server counts only if it is in a crash loop, because a single failure proves too little.
-func isCrashing(server verdict.SilentServer, result health.CrashVerdict, wasCrashing bool) bool {
+func isCrashing(server verdict.UnresponsiveServer, result health.CrashVerdict, wasCrashing bool) bool {
 	if server.IsPresumed {
 		return result == health.CrashLoop
 	}
@@ -60,11 +60,11 @@ func isCrashing(server verdict.SilentServer, result health.CrashVerdict, wasCras
 // queryStartHistory returns the start history of each replica of a service, or of a standalone container, on the node
 // that holds the data d.
 func (room *Effects) queryStartHistory(ctx context.Context, req ports.StoreRequest, d state.BackupData, name string) (
-	starts map[int]state.Starts, err error,
+	starts map[int]state.StartHistory, err error,
 ) {
 	if state.FindApplication(req.Services, name) == nil {
 		err = room.Reach.OnEngine(ctx, d.Node, func(ctx context.Context, c *engine.Client) (err error) {
-			starts, err = c.ContainerStarts(ctx, name)
+			starts, err = c.ContainerStartHistory(ctx, name)
 			return err
 		})
 		return starts, err
@@ -75,7 +75,7 @@ func (room *Effects) queryStartHistory(ctx context.Context, req ports.StoreReque
 	}
 	swarm := ports.Shape{SwarmID: req.Run.SwarmID, Through: req.Managers}
 	err = room.Reach.Ask(ctx, swarm, func(ctx context.Context, c *engine.Client) (err error) {
-		starts, err = c.ServiceStarts(ctx, name, nodeID)
+		starts, err = c.ServiceStartHistory(ctx, name, nodeID)
 		return err
 	})
 	return starts, err
@@ -84,7 +84,7 @@ func (room *Effects) queryStartHistory(ctx context.Context, req ports.StoreReque
 // watchForCrashLoop polls query until one replica is in a crash loop, all replicas stay up, or the time limit is
 // reached. The caller sets hasFailed if the plan has already seen a failure, which Swarm may have forgotten since, for
 // example after a quiesce.
-func watchForCrashLoop(ctx context.Context, query func() (map[int]state.Starts, error), hasFailed bool,
+func watchForCrashLoop(ctx context.Context, query func() (map[int]state.StartHistory, error), hasFailed bool,
 	reportWait func(),
 ) health.CrashVerdict {
 	watches := map[int]*health.CrashWatch{}
@@ -114,7 +114,7 @@ func watchForCrashLoop(ctx context.Context, query func() (map[int]state.Starts, 
 
 // worstCrashVerdict adds one observation to the watch of each replica, and returns the worst of their verdicts.
 func worstCrashVerdict(
-	watches map[int]*health.CrashWatch, starts map[int]state.Starts, hasFailed, isLast bool,
+	watches map[int]*health.CrashWatch, starts map[int]state.StartHistory, hasFailed, isLast bool,
 ) health.CrashVerdict {
 	worst := health.StaysUp
 	for slot, s := range starts {
@@ -124,7 +124,7 @@ func worstCrashVerdict(
 		s.HasFailedBefore = s.HasFailedBefore || hasFailed
 		result := watches[slot].Add(s)
 		if result == health.CrashUndecided && isLast {
-			result = watches[slot].AtLimit()
+			result = watches[slot].VerdictAtTimeout()
 		}
 		if result == health.CrashLoop || result == health.StaysDown {
 			return result

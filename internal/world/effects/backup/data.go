@@ -31,7 +31,7 @@ func (room *Effects) RunDataCommand(ctx context.Context, c ports.DataCommand) er
 	}
 	limit := time.Duration(c.Seconds) * time.Second
 	return room.Reach.OnEngineFor(ctx, c.Node, limit, func(ctx context.Context, e *engine.Client) error {
-		var out source.Head
+		var out source.HeadBuffer
 		status, err := e.RunInService(ctx, c.Service, c.Args, &out)
 		switch {
 		case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
@@ -117,7 +117,7 @@ func (room *Effects) StoreTogether(ctx context.Context, list []ports.DataRequest
 // ReadyRestic is ports.ResticKeeper's.
 func (room *Effects) ReadyRestic(ctx context.Context, node string) error {
 	if lack := room.Reach.Pool.LocalRestic().LackHere(); lack.Exists() {
-		return host.ResticError(lack)
+		return host.MissingResticError(lack)
 	}
 	if node == "" {
 		return nil
@@ -126,7 +126,7 @@ func (room *Effects) ReadyRestic(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	_, err = h.Restic(ctx)
+	_, err = h.EnsureRestic(ctx)
 	return err
 }
 
@@ -137,5 +137,5 @@ func (room *Effects) ReadShare(ctx context.Context, name, node string, progress 
 		return err
 	}
 	defer func() { _ = repo.Close() }()
-	return repo.ReadShare(ctx, node)
+	return repo.ReadBackDailyPortion(ctx, node)
 }

@@ -61,7 +61,7 @@ func TestEscrow(t *testing.T) {
 	}
 	for _, escrow := range []bool{true, false} {
 		repo, root := encryptedRepository(t)
-		room := newEffects(reach.Options{Now: time.Now, Escrow: map[string]bool{"state": escrow}, ConfiguredKey: func() (string, bool) { return raftdirtest.OtherUnlockKey, true }})
+		room := newEffects(reach.Options{Now: time.Now, StoresUnlockKey: map[string]bool{"state": escrow}, ConfiguredUnlockKey: func() (string, bool) { return raftdirtest.OtherUnlockKey, true }})
 		at := time.Date(2026, 3, 1, 4, 0, 0, 0, time.UTC)
 		b, err := room.Put(t.Context(), repo, swarmcopy.Copy{TarPath: archive, Size: int64(tar.Len())}, state.Backup{ID: "20260301T040000Z-0a1b2c", Kind: state.KindRegular,
 			Cluster: "prod", Backup: "state", SwarmID: report.ClusterID, TakenAt: at, Raft: report, Verified: contents.LevelRaft,

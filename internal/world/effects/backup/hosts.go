@@ -57,7 +57,7 @@ func (room *Effects) BeginBackup(ctx context.Context, run ports.Run) error {
 		SwarmID: run.SwarmID, NodeID: run.NodeID, Token: run.Token, Autolocked: run.Autolocked,
 		MachineID: run.Host.MachineID, CertificateSHA256: run.Host.SwarmDir.CertificateSHA256,
 		Service: run.Host.Service.Unit, Socket: run.Host.Service.Socket,
-		SwarmDir: run.Host.SwarmDir.Path, DownMax: room.Reach.Nodes[run.Node].DownMax, Live: run.Live,
+		SwarmDir: run.Host.SwarmDir.Path, DownMax: room.Reach.Nodes[run.Node].MaxDowntime, Live: run.Live,
 		Confirm: run.Confirm,
 	}
 	if run.Autolocked {

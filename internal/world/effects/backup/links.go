@@ -30,7 +30,7 @@ func (room *Effects) withResolvedPaths(ctx context.Context, list []ports.DataReq
 	if err != nil {
 		return list
 	}
-	report := h.Paths(ctx, paths)
+	report := h.InspectPaths(ctx, paths)
 	for i, p := range report.Paths {
 		if p.Kind != "" {
 			sources[i].Resolved = state.NewResolvedPath(p.Path, p.Real, report.Links[p.Path])

@@ -106,7 +106,7 @@ func TestSweepTakesWhatIsOld(t *testing.T) {
 func TestLeftoversThatStayKeepNoBackupAway(t *testing.T) {
 	declared, _, ids := effectstest.NewRepositoryWithBackups(t, 1)
 	room := newEffects(declared)
-	room.Reach.ConfiguredKey = func() (string, bool) { return "", false }
+	room.Reach.ConfiguredUnlockKey = func() (string, bool) { return "", false }
 	room.Reach.Now = func() time.Time { return time.Now().Add(2 * time.Hour) }
 	root := t.TempDir()
 	room.Reach.Repositories["nas"] = repository.Options{Name: "nas", URL: "file://" + root, Cluster: "prod", Plaintext: true}

@@ -50,7 +50,7 @@ func (room *Effects) Remove(ctx context.Context, q ports.Removal) (bool, error) 
 		return false, nil
 	}
 	err = repo.Remove(ctx, q.ID)
-	repo.NoteRemoval(ctx, q.ID, state.AbsencePruned, err)
+	repo.RecordBackupRemoval(ctx, q.ID, state.AbsencePruned, err)
 	if kept, is := errors.AsType[*repository.RetainedError](err); is {
 		return false, &ports.RetainedError{ID: q.ID, Until: kept.Until, Err: err}
 	}
@@ -138,7 +138,7 @@ func (room *Effects) Copy(ctx context.Context, q ports.CopyRequest, progress fun
 		room.reportStored(to, &b)
 	}
 	if err == nil && b.OpenedAt.IsZero() {
-		key, _ := room.Reach.ConfiguredKey()
+		key, _ := room.Reach.ConfiguredUnlockKey()
 		room.openBack(ctx, to, &b, []byte(key), progress)
 	}
 	return b, err

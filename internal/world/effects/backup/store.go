@@ -42,7 +42,7 @@ type Effects struct {
 // putKey stores the unlock key beside the backup where that is declared; in clear it
 // is stored nowhere.
 func (room *Effects) putKey(ctx context.Context, writer *repository.Writer, manifest *state.Backup, key []byte) error {
-	if len(key) == 0 || manifest.PlainStored || !room.Reach.Escrow[manifest.Backup] {
+	if len(key) == 0 || manifest.PlainStored || !room.Reach.StoresUnlockKey[manifest.Backup] {
 		return nil
 	}
 	return keyring.StoreKey(ctx, writer, manifest, key)
@@ -91,8 +91,8 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 		return state.Backup{}, err
 	}
 	manifest := room.manifest(req, report, key)
-	manifest.Gaps, manifest.Misdated = state.Gaps(req.Run.Backup, room.Reach.MaxAges[req.Run.Backup], earlier, manifest.TakenAt), state.Misdated(earlier, room.Reach.Now())
-	earlier = lineage.PastOf(manifest, takenBefore(earlier, manifest.TakenAt, room.Reach.Now()))
+	manifest.Gaps, manifest.Misdated = state.RecentBackupGaps(req.Run.Backup, room.Reach.MaxAges[req.Run.Backup], earlier, manifest.TakenAt), state.FutureDatedBackupIDs(earlier, room.Reach.Now())
+	earlier = lineage.BackupsContinuedBy(manifest, takenBefore(earlier, manifest.TakenAt, room.Reach.Now()))
 	manifest.Suspect = raftdir.Suspect(report, earlier, req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
 	manifest.Excluded, manifest.Homeless, manifest.Only, manifest.TaskImages = req.Excluded, req.Homeless, req.Only, req.TaskImages
@@ -103,11 +103,11 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 	req.Data = room.markCrashLoopingDatabases(ctx, req, earlier, progress)
 	req.Data = markSuspect(req, earlier)
 	copies := lists.Map(req.Data, func(d ports.StoredData) state.BackupData { return d.Data })
-	manifest.StoppedServers = state.StoppedServers(req.Services, copies, earlier)
+	manifest.StoppedServers = state.StoppedDatabaseServers(req.Services, copies, earlier)
 	if !req.Quick {
 		earlier = lists.Filter(earlier, func(b state.Backup) bool { return !slices.Contains(manifest.Misdated, b.ID) })
 		manifest.Changes = verdict.DataChanges(copies, req.Run.Backup, earlier, manifest.TakenAt, manifest.Gaps...)
-		verdict.NoteApplications(&manifest, req.Services, slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Found }), earlier)
+		verdict.RecordApplications(&manifest, req.Services, slices.ContainsFunc(copies, func(d state.BackupData) bool { return d.Found }), earlier)
 		verdict.MarkRepairs(&manifest, copies, earlier)
 	}
 	if err := room.Drills.Drilled(ctx, drill.DrillLimit, copied, key, req, &manifest, progress); err != nil {
@@ -123,8 +123,8 @@ func (room *Effects) Store(ctx context.Context, req ports.StoreRequest, progress
 }
 
 func (room *Effects) reportStored(repo *repository.Repository, b *state.Backup) {
-	if room.Reach.OnStored != nil {
-		room.Reach.OnStored(repo.Name(), b)
+	if room.Reach.OnBackupStored != nil {
+		room.Reach.OnBackupStored(repo.Name(), b)
 	}
 }
 
@@ -343,10 +343,10 @@ func (room *Effects) Put(ctx context.Context, repo *repository.Repository, c swa
 // swarm, nil where that has none.
 func (room *Effects) configFiles(key []byte) []archive.File {
 	var files []archive.File
-	for _, f := range room.Reach.Files {
+	for _, f := range room.Reach.ConfigFiles {
 		data := f.Bytes
-		if len(key) > 0 && room.Reach.WithheldKey != "" {
-			data = bytes.ReplaceAll(data, []byte(room.Reach.WithheldKey), bytes.TrimSpace(key))
+		if len(key) > 0 && room.Reach.UnlockKeyPlaceholder != "" {
+			data = bytes.ReplaceAll(data, []byte(room.Reach.UnlockKeyPlaceholder), bytes.TrimSpace(key))
 		}
 		files = append(files, archive.File{Name: configName(f.Name), Data: data, Mode: 0o600})
 	}

@@ -25,7 +25,7 @@ func (room *Effects) storeContainerDefinitions(ctx context.Context, writer *repo
 	if len(manifest.Containers) == 0 {
 		return nil
 	}
-	byNode := words.Alike(manifest.Containers, func(c state.BackupContainer) string { return c.Node })
+	byNode := words.GroupBy(manifest.Containers, func(c state.BackupContainer) string { return c.Node })
 	read := parallel.Map(byNode, reach.MaxConcurrentNodes, func(list []state.BackupContainer) map[string]engine.Definition {
 		return room.Contents.LiveContainerDefinitions(ctx, list)
 	})
@@ -64,7 +64,7 @@ func (room *Effects) startListeningPortsQuery(ctx context.Context, data []ports.
 		asking.Go(func() {
 			call, cancel := context.WithTimeout(ctx, 10*time.Second)
 			defer cancel()
-			answers[i], _ = room.Drills.Listening(call, node) // after a failure, a drill checks no ports
+			answers[i], _ = room.Drills.ListeningPorts(call, node) // after a failure, a drill checks no ports
 		})
 	}
 	return func() state.Listening {

@@ -23,7 +23,7 @@ func TestOnlyWhatWasReadIsDamaged(t *testing.T) {
 		"away":    {func(archive string) error { return os.RemoveAll(filepath.Dir(filepath.Dir(archive))) }, false},
 	} {
 		repo, b, archive := stored(t, raftdirtest.Options{}, func(string) {})
-		reader := newReader(reach.Options{Now: time.Now, ConfiguredKey: func() (string, bool) { return "", false },
+		reader := newReader(reach.Options{Now: time.Now, ConfiguredUnlockKey: func() (string, bool) { return "", false },
 			Repositories: map[string]repository.Options{"local": {Name: "local", URL: repo.URL(), Cluster: "prod", Plaintext: true}}})
 		if err := c.spoil(archive); err != nil {
 			t.Fatal(err)

@@ -38,9 +38,9 @@ func (reader *Reader) backedUpContainerDefinitions(
 	return stored, nil
 }
 
-// ComparedContainers returns the specs that the given containers have in a backup, and the specs of the live containers
+// BackedUpAndLiveContainerSpecs returns the specs that the given containers have in a backup, and the specs of the live containers
 // with the same names on a node. Both lists are in the order of ids. A container that does not exist has an empty spec.
-func (reader *Reader) ComparedContainers(
+func (reader *Reader) BackedUpAndLiveContainerSpecs(
 	ctx context.Context, repository, backup, node string, ids []string,
 ) (backedUp, live []state.Spec, err error) {
 	stored, err := reader.backedUpContainerDefinitions(ctx, repository, backup)
@@ -49,24 +49,24 @@ func (reader *Reader) ComparedContainers(
 	}
 	names := lists.Map(ids, func(id string) string { name, _ := state.SplitContainerID(id); return name })
 	err = reader.Reach.OnEngineFor(ctx, node, specsTimeout, func(ctx context.Context, c *engine.Client) error {
-		now, err := c.Definitions(ctx, names)
+		now, err := c.ContainerDefinitions(ctx, names)
 		for i, name := range names {
-			backedUp = append(backedUp, stored[ids[i]].Spec(name))
-			live = append(live, now[name].Spec(name))
+			backedUp = append(backedUp, stored[ids[i]].ComparableSpec(name))
+			live = append(live, now[name].ComparableSpec(name))
 		}
 		return err
 	})
 	return backedUp, live, err
 }
 
-// DetachedNeighbours returns the network attachments that other applications' containers, such as a proxy, have lost.
+// LostNetworkAttachments returns the network attachments that other applications' containers, such as a proxy, have lost.
 // In the backup they were attached to a Compose project network of one of the containers in ids, and they now exist on
 // the node without that network.
-func (reader *Reader) DetachedNeighbours(
+func (reader *Reader) LostNetworkAttachments(
 	ctx context.Context, repository, backup, node string, ids []string,
 ) (lost []state.Attachment, err error) {
 	stored, err := reader.backedUpContainerDefinitions(ctx, repository, backup)
-	all := engine.Attachments(&swarmobjects.Objects{}, stored)
+	all := engine.NetworkAttachments(&swarmobjects.Objects{}, stored)
 	neighbours := lists.Filter(all, func(a state.Attachment) bool {
 		return !slices.Contains(ids, a.Part()) && slices.ContainsFunc(all, func(own state.Attachment) bool {
 			isOwnNetwork := slices.Contains(ids, own.Part()) && strings.HasPrefix(own.Network+"_", own.Application+"_")
@@ -78,9 +78,9 @@ func (reader *Reader) DetachedNeighbours(
 		return nil, err
 	}
 	neighbourIDs := lists.Map(neighbours, state.Attachment.Part)
-	_, live, err := reader.ComparedContainers(ctx, repository, backup, node, neighbourIDs)
+	_, live, err := reader.BackedUpAndLiveContainerSpecs(ctx, repository, backup, node, neighbourIDs)
 	for i, now := range live {
-		if _, isConnected := now.Fields[engine.NetworkField+neighbours[i].Network]; now.Name != "" && !isConnected {
+		if _, isConnected := now.Fields[engine.NetworkFieldPrefix+neighbours[i].Network]; now.Name != "" && !isConnected {
 			neighbours[i].Node = node
 			lost = append(lost, neighbours[i])
 		}
@@ -88,8 +88,8 @@ func (reader *Reader) DetachedNeighbours(
 	return lost, err
 }
 
-// VolumeCreated returns the time at which a volume on a node was created.
-func (reader *Reader) VolumeCreated(ctx context.Context, node, name string) (at time.Time, err error) {
+// VolumeCreationTime returns the time at which a volume on a node was created.
+func (reader *Reader) VolumeCreationTime(ctx context.Context, node, name string) (at time.Time, err error) {
 	return reach.QueryEngine(ctx, reader.Reach, node, reach.CallTimeout,
 		func(c *engine.Client, ctx context.Context) (time.Time, error) { return c.VolumeCreated(ctx, name) })
 }
@@ -105,7 +105,7 @@ func (reader *Reader) LiveContainerDefinitions(
 	}
 	_ = reader.Reach.OnEngineFor(ctx, list[0].Node, reach.SlowCallTimeout,
 		func(ctx context.Context, c *engine.Client) (err error) {
-			read, err = c.Definitions(ctx, lists.Map(list, func(c state.BackupContainer) string { return c.Name }))
+			read, err = c.ContainerDefinitions(ctx, lists.Map(list, func(c state.BackupContainer) string { return c.Name }))
 			return err
 		})
 	return read

@@ -34,8 +34,8 @@ type Reader struct {
 // Opened has the objects and containers of the backups that were opened, by the backup's ID and in memory only.
 // Several readers may share it.
 type Opened struct {
-	objects    parallel.Table[string, *swarmobjects.Objects]
-	containers parallel.Table[string, map[string]engine.Definition]
+	objects    parallel.SyncMap[string, *swarmobjects.Objects]
+	containers parallel.SyncMap[string, map[string]engine.Definition]
 }
 
 // specsTimeout bounds the listings of a large swarm.
@@ -134,7 +134,7 @@ func OpenContents(ctx context.Context, repo *repository.Repository, b state.Back
 		return notOpened(err), nil
 	}
 	isSwarms := func(object string) bool { return isNeededBySwarm(b, object) }
-	if err := cmp.Or(repo.VerifyWanted(ctx, b.ID, isSwarms), repo.VerifyRoots(ctx, b)); err != nil {
+	if err := cmp.Or(repo.VerifyWanted(ctx, b.ID, isSwarms), repo.VerifyAnySnapshotOpenable(ctx, b)); err != nil {
 		return notOpened(err), nil
 	}
 	var store state.Store

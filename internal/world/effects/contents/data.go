@@ -21,7 +21,7 @@ func (reader *Reader) FindBackedUpSource(
 	ctx context.Context, repo backupReader, d ports.DataRestore,
 ) (state.BackupData, state.StoredObject, error) {
 	held, stored, err := findBackedUpSource(ctx, repo, d)
-	if reader.Reach.Isolated {
+	if reader.Reach.InDrillSandbox {
 		held = WithPlainLocalStorage(held)
 	}
 	return held, stored, err
@@ -48,7 +48,7 @@ func findInnerSource(
 	d.Kind, d.Name, d.Inside = in.OuterKind(), in.Source, nil
 	outer, stored, err := findBackedUpSource(ctx, repo, d)
 	held := outer.Narrowed(name, in)
-	held.Exclude = host.PatternsBelow(outer.Exclude, in.Path)
+	held.Exclude = host.ExcludePatternsForSubdirectory(outer.Exclude, in.Path)
 	held.Stream = !IsFileSnapshot(stored)
 	stored.Snapshot = state.Snapshot{}
 	return held, stored, err
@@ -66,7 +66,7 @@ type backupReader interface {
 func findBackedUpSource(
 	ctx context.Context, repo backupReader, d ports.DataRestore,
 ) (held state.BackupData, stored state.StoredObject, err error) {
-	if old, into := state.SplitRenamed(d.Name); into != "" {
+	if old, into := state.SplitRenamedSource(d.Name); into != "" {
 		d.Name = old
 		held, stored, err = findBackedUpSource(ctx, repo, d)
 		return held.WithoutPlace(), stored, err

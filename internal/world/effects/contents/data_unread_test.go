@@ -80,7 +80,7 @@ func TestALostSwarmWaitsForNoData(t *testing.T) {
 	}) {
 		t.Error("a plan reads the data")
 	}
-	reader := newReader(reach.Options{Now: time.Now, ConfiguredKey: func() (string, bool) { return "", false }, Repositories: map[string]repository.Options{"local": options}})
+	reader := newReader(reach.Options{Now: time.Now, ConfiguredUnlockKey: func() (string, bool) { return "", false }, Repositories: map[string]repository.Options{"local": options}})
 	for _, c := range []struct {
 		serves, comesAlong, want bool
 	}{{false, true, false}, {true, true, true}, {true, false, false}} {

@@ -185,7 +185,7 @@ func (p Proved) Identity() [sha256.Size]byte {
 // Same finds a backup that holds the same state of the same manager, and could be restored.
 func (p Proved) Same(list []state.Backup) *state.Backup {
 	r := p.Manifest.Raft
-	return lists.Pointer(list, func(b *state.Backup) bool {
+	return lists.FindPointer(list, func(b *state.Backup) bool {
 		o := b.Raft
 		return b.Problem == nil && b.Verified != "" && b.KeySHA256 == p.Manifest.KeySHA256 && o.ClusterID == r.ClusterID && o.NodeID == r.NodeID && o.RaftID == r.RaftID && o.Term == r.Term && o.Index == r.Index
 	})

@@ -43,7 +43,7 @@ func (reader *Reader) ObjectsOf(ctx context.Context, name, id string) (*swarmobj
 		return nil, err
 	}
 	var key []byte
-	if text, ok := reader.Reach.ConfiguredKey(); ok {
+	if text, ok := reader.Reach.ConfiguredUnlockKey(); ok {
 		key = []byte(text)
 	}
 	held, err = heldObjects(ctx, repo, b, key)
@@ -53,8 +53,8 @@ func (reader *Reader) ObjectsOf(ctx context.Context, name, id string) (*swarmobj
 	if err != nil {
 		return nil, err
 	}
-	if reader.Reach.Isolated {
-		held, _ = engine.IsolateObjects(held)
+	if reader.Reach.InDrillSandbox {
+		held, _ = engine.IsolateObjectsForDrill(held)
 	}
 	reader.Opened.objects.Set(id, held)
 	return held, nil
@@ -115,11 +115,11 @@ func (reader *Reader) HeldDependencies(ctx context.Context, repository string, b
 	}
 	containers := map[string]engine.Definition{}
 	err = reader.addDefinitions(ctx, containers, repository, b.ID, b.Containers)
-	if complete != nil && !reader.Reach.Isolated {
-		others := lists.Filter(complete.Containers, func(c state.BackupContainer) bool { return !state.Includes(b.Only, c.Application) })
+	if complete != nil && !reader.Reach.InDrillSandbox {
+		others := lists.Filter(complete.Containers, func(c state.BackupContainer) bool { return !state.IncludesApplication(b.Only, c.Application) })
 		err = errors.Join(err, reader.addDefinitions(ctx, containers, repository, complete.ID, others))
 	}
-	return applications.Dependencies(engine.Workloads(objects, containers)), engine.Attachments(objects, containers), err
+	return applications.Dependencies(engine.Workloads(objects, containers)), engine.NetworkAttachments(objects, containers), err
 }
 
 // addDefinitions adds those of some containers of a backup to a map.
@@ -156,5 +156,5 @@ func (reader *Reader) LiveDependencies(ctx context.Context, manager string, host
 			containers[state.ContainerID(name, h.Name)] = d
 		}
 	}
-	return applications.Dependencies(engine.Workloads(objects, containers)), engine.Attachments(objects, containers), err
+	return applications.Dependencies(engine.Workloads(objects, containers)), engine.NetworkAttachments(objects, containers), err
 }

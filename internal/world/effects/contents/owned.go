@@ -16,10 +16,10 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// OwnedPaths returns, with their sizes, the paths that applications own inside the backed-up directory q.Outer, and
+// RestorableApplicationPaths returns, with their sizes, the paths that applications own inside the backed-up directory q.Outer, and
 // that are missing on the node or were selected by the user. It adds what it observes of those paths to storage, which
 // may be nil.
-func (reader *Reader) OwnedPaths(
+func (reader *Reader) RestorableApplicationPaths(
 	ctx context.Context, q state.OwnedQuery, storage *state.Storage,
 ) ([]state.OwnedPath, error) {
 	objects, err := reader.ObjectsOf(ctx, q.Repository, q.Backup)
@@ -52,7 +52,7 @@ func (reader *Reader) OwnedPaths(
 		if !isThere {
 			return true
 		}
-		return o.IsNamedBy(q.Parts) || state.NamedBy(q.Parts, q.Outer.InnerID(o.Path))
+		return o.IsNamedBy(q.Parts) || state.AnyPatternMatches(q.Parts, q.Outer.InnerID(o.Path))
 	})
 	if len(owned) == 0 {
 		return nil, nil
@@ -62,7 +62,7 @@ func (reader *Reader) OwnedPaths(
 	if err != nil {
 		return nil, err
 	}
-	return repo.MeasureOwned(ctx, holder, outer, owned)
+	return repo.MeasurePathsInSource(ctx, holder, outer, owned)
 }
 
 // observeUnknownPaths inspects those of the paths on a node that storage does not know yet, and adds the results to
@@ -72,7 +72,7 @@ func (reader *Reader) observeUnknownPaths(ctx context.Context, node string, stor
 	if h, err := reader.Reach.Host(node); err == nil && len(paths) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
 		defer cancel()
-		storage.Paths = append(storage.Paths, h.Paths(ctx, paths).Paths...)
+		storage.Paths = append(storage.Paths, h.InspectPaths(ctx, paths).Paths...)
 		slices.SortFunc(storage.Paths, func(a, b state.LocalPath) int { return strings.Compare(a.Path, b.Path) })
 	}
 }
@@ -97,7 +97,7 @@ func ApplicationPathsIn(
 	for _, held := range b.Containers {
 		if held.Node == outer.Node || outer.Shared {
 			c := state.LocalContainer{Name: held.Name, Project: held.Application, Mounts: held.Mounts}
-			c.ProjectDirectory, c.ProjectFiles = definitions[held.ID()].ProjectPaths()
+			c.ProjectDirectory, c.ProjectFiles = definitions[held.ID()].ComposeProjectPaths()
 			owners.Containers = append(owners.Containers, c)
 		}
 	}
@@ -108,7 +108,7 @@ func ApplicationPathsIn(
 				state.LocalContainer{Project: name, ProjectFiles: []string{path.Join(outer.Path, o.Path)}})
 		}
 	}
-	return lists.Filter(owners.OwnedIn(outer.Path), func(o state.OwnedPath) bool {
+	return lists.Filter(owners.OwnedPathsIn(outer.Path), func(o state.OwnedPath) bool {
 		return b.Source(outer.InnerID(o.Path)) == nil
 	})
 }

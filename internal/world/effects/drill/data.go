@@ -89,7 +89,7 @@ func (e *Effects) drillData(ctx context.Context, d *state.Drill, q dataDrill, pr
 		d.Damaged = d.Damaged || damaged
 		d.Data = append(d.Data, one)
 	}
-	d.Problem = strings.Join(append(problems, d.Failures()...), "; ")
+	d.Problem = strings.Join(append(problems, d.SourceProblems()...), "; ")
 	return nil
 }
 
@@ -101,7 +101,7 @@ func (q dataDrill) source(ctx context.Context, h host.Machine, s state.BackupDat
 		job.Command, job.Seconds = q.commands[at].Args, q.commands[at].Seconds
 	}
 	var read atomic.Int64
-	ctx, end := wait.WhileItMoves(ctx, DrillLimit+time.Duration(job.Seconds)*time.Second, func() int64 {
+	ctx, end := wait.CancelWhenStalled(ctx, DrillLimit+time.Duration(job.Seconds)*time.Second, func() int64 {
 		progress(ports.StoreProgress{Stage: StageData, Bytes: read.Load(), Total: s.Bytes})
 		return read.Load()
 	})
@@ -119,11 +119,11 @@ func (q dataDrill) source(ctx context.Context, h host.Machine, s state.BackupDat
 		done, refused = h.DrillData(ctx, job, listed)
 	}
 	if _, err := io.Copy(io.Discard, listed); err != nil { // what the host did not take
-		listed.GiveUp()
+		listed.Abort()
 		damaged = unread(ctx, &out, err)
 		return out, damaged
 	}
-	out.Files, out.Bytes, err = listed.End()
+	out.Files, out.Bytes, err = listed.Finish()
 	switch {
 	case err != nil:
 		damaged = unread(ctx, &out, err)

@@ -101,7 +101,7 @@ func TestWhatADrillSaysOfData(t *testing.T) {
 
 // TestADrillThatHangsEnds: what does not move is given up.
 func TestADrillThatHangsEnds(t *testing.T) {
-	call, end := wait.WhileItMoves(t.Context(), 10*time.Millisecond, func() int64 { return 7 })
+	call, end := wait.CancelWhenStalled(t.Context(), 10*time.Millisecond, func() int64 { return 7 })
 	defer end()
 	<-call.Done()
 	if err := context.Cause(call); !strings.Contains(err.Error(), "no data was transferred") {

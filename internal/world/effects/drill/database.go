@@ -21,24 +21,24 @@ import (
 // databaseDrillTimeout is the timeout for unpacking and starting one database in a drill.
 const databaseDrillTimeout = time.Hour
 
-// CopyFailure is the error of a database server that was started from a backup, or of the tools that were run against
+// DatabaseError is the error of a database server that was started from a backup, or of the tools that were run against
 // it.
-type CopyFailure struct {
-	Said    string // the end of the error output, which may quote the database's data
-	Untried bool   // whether the database could not be tried at all; the message then names what is lacking
+type DatabaseError struct {
+	Message     string // the end of the error output, which may quote the database's data
+	CouldNotRun bool   // whether the database could not be tried at all; the message then names what is lacking
 }
 
-func (f *CopyFailure) Error() string { return f.Said }
+func (f *DatabaseError) Error() string { return f.Message }
 
 // ErrNoImage means that none of the candidate nodes could be reached and had the database's image.
 var ErrNoImage = errors.New("does not have its image, or can't be reached")
 
-// DatabaseCopy describes a database in a backup that is to be started in an isolated container.
-type DatabaseCopy struct {
-	Source   state.BackupData
-	Database state.Database
-	Open     func(ctx context.Context, d state.BackupData) (io.ReadCloser, error)
-	Nodes    []string // the candidate nodes; the first that has the database's image is used
+// BackedUpDatabase describes a database in a backup that is to be started in an isolated container.
+type BackedUpDatabase struct {
+	Source         state.BackupData
+	Database       state.Database
+	Open           func(ctx context.Context, d state.BackupData) (io.ReadCloser, error)
+	CandidateNodes []string // the candidate nodes; the first that has the database's image is used
 }
 
 // drillDatabases starts each database in a source from the backup, and returns the results. A database that fails to
@@ -55,13 +55,13 @@ func (e *Effects) drillDatabases(
 				state.DrillDatabase{Kind: db.Kind, Name: db.Name, Untried: "it has no data to start from"})
 			continue
 		}
-		command := database.Named(db.Kind).DrillCommand(db.Program, db.Libraries, containerDataDirectory)
-		backedUp := DatabaseCopy{Source: s, Database: db, Open: q.open, Nodes: []string{node, s.Node}}
+		command := database.KindByName(db.Kind).DrillCommand(db.Program, db.Libraries, containerDataDirectory)
+		backedUp := BackedUpDatabase{Source: s, Database: db, Open: q.open, CandidateNodes: []string{node, s.Node}}
 		err := e.runOnDatabaseCopy(ctx, backedUp, databaseDrillTimeout, io.Discard, command)
 		out := state.DrillDatabase{Kind: db.Kind, Name: db.Name, Started: err == nil}
-		var failure *CopyFailure
-		if errors.As(err, &failure) && !failure.Untried {
-			out.Said = failure.Said
+		var failure *DatabaseError
+		if errors.As(err, &failure) && !failure.CouldNotRun {
+			out.Said = failure.Message
 		} else if err != nil {
 			out.Untried = err.Error()
 		}
@@ -72,28 +72,28 @@ func (e *Effects) drillDatabases(
 
 // DumpDatabase starts a backed-up database server and writes a dump of it. A non-empty name limits the dump to one
 // database, and a non-empty table to one table. After an error the output is incomplete.
-func (e *Effects) DumpDatabase(ctx context.Context, c DatabaseCopy, name, table string, to io.Writer) error {
+func (e *Effects) DumpDatabase(ctx context.Context, c BackedUpDatabase, name, table string, to io.Writer) error {
 	const limit = 7 * 24 * time.Hour // practically unlimited, because the user can interrupt the dump
 	db := c.Database
-	command := database.Named(db.Kind).ExportCommand(db.Program, db.Libraries, containerDataDirectory, name, table)
+	command := database.KindByName(db.Kind).ExportCommand(db.Program, db.Libraries, containerDataDirectory, name, table)
 	return e.runOnDatabaseCopy(ctx, c, limit, to, command)
 }
 
 // containerDataDirectory is the path of the database's files inside the temporary container that runs a backed-up
 // database.
-const containerDataDirectory = engine.TrialVolume + "/data"
+const containerDataDirectory = engine.IsolatedCommandDirectory + "/data"
 
 // runOnDatabaseCopy runs a command in a temporary container that has the database's image and a copy of its files from
-// the backup. It returns a *CopyFailure if the command fails or can't be run in that image.
+// the backup. It returns a *DatabaseError if the command fails or can't be run in that image.
 func (e *Effects) runOnDatabaseCopy(
-	ctx context.Context, c DatabaseCopy, limit time.Duration, stdout io.Writer, command []string,
+	ctx context.Context, c BackedUpDatabase, limit time.Duration, stdout io.Writer, command []string,
 ) error {
 	db := c.Database
 	size := c.Source.Bytes
-	if database.Named(db.Kind).Name == "" {
-		return &CopyFailure{Said: "this version of requeen does not know the kind " + db.Kind, Untried: true}
+	if database.KindByName(db.Kind).Name == "" {
+		return &DatabaseError{Message: "this version of requeen does not know the kind " + db.Kind, CouldNotRun: true}
 	}
-	node, err := e.firstNodeWithImage(ctx, db.Image, c.Nodes...)
+	node, err := e.firstNodeWithImage(ctx, db.Image, c.CandidateNodes...)
 	if err != nil {
 		return err
 	}
@@ -119,20 +119,20 @@ func (e *Effects) runOnDatabaseCopy(
 		_ = sent.CloseWithError(err)
 	}()
 	if db.Kind == state.SQLite && db.Method == state.ByPause { // the rest of the source may be far larger
-		size = min(size, source.MostPaused)
+		size = min(size, source.MaxPausedCopyBytes)
 	}
-	stderr := source.Tail{Max: source.LastWords}
+	stderr := source.TailBuffer{Max: source.MaxOutputTailBytes}
 	status := 0
 	err = e.Reach.OnEngineFor(ctx, node, limit, func(ctx context.Context, client *engine.Client) error {
 		info, err := client.Info(ctx)
 		if err == nil {
-			err = h.HasRoom(ctx, info.DataRoot, size+size/4+reservedFreeSpace)
+			err = h.CheckFreeSpace(ctx, info.DataRoot, size+size/4+reservedFreeSpace)
 		}
 		if err != nil {
 			return err
 		}
-		status, err = client.RunTrial(ctx, engine.Trial{
-			Image: db.Image, User: cmp.Or(db.User, "0:0"), Files: files, Stdout: stdout, Stderr: &stderr, Command: command,
+		status, err = client.RunIsolatedCommand(ctx, engine.IsolatedCommand{
+			Image: db.Image, User: cmp.Or(db.User, "0:0"), FilesArchive: files, Stdout: stdout, Stderr: &stderr, Command: command,
 		})
 		return err
 	})
@@ -141,14 +141,14 @@ func (e *Effects) runOnDatabaseCopy(
 	case readErr != nil && !errors.Is(readErr, io.ErrClosedPipe):
 		return readErr
 	case errors.Is(err, engine.ErrNoShell):
-		return &CopyFailure{Said: engine.ErrNoShell.Error(), Untried: true}
+		return &DatabaseError{Message: engine.ErrNoShell.Error(), CouldNotRun: true}
 	case err != nil || status == 0:
 		return err
 	}
 	message := strings.Join(strings.Fields(string(stderr.Kept)), " ")
-	return &CopyFailure{
-		Said:    cmp.Or(message, fmt.Sprintf("its tools ended with status %d", status)),
-		Untried: status == database.StatusUntried,
+	return &DatabaseError{
+		Message:     cmp.Or(message, fmt.Sprintf("its tools ended with status %d", status)),
+		CouldNotRun: status == database.ExitStatusMissingTool,
 	}
 }
 
@@ -160,7 +160,7 @@ func (e *Effects) firstNodeWithImage(ctx context.Context, id string, nodes ...st
 	for _, node := range nodes {
 		var image engine.Image
 		_ = e.Reach.OnEngine(ctx, node, func(ctx context.Context, c *engine.Client) (err error) {
-			image, err = c.Image(ctx, id)
+			image, err = c.InspectImage(ctx, id)
 			return err
 		})
 		if image.ID != "" {
@@ -176,8 +176,8 @@ func repackDatabaseDirectory(to io.Writer, archive io.Reader, dir string) error 
 	out := tar.NewWriter(to)
 	top := path.Join("/", dir)
 	count := 0
-	err := source.CopyEntries(out, archive, func(name string) string {
-		if name = path.Join("/", name); !state.Within(name, top) {
+	err := source.CopyTarEntries(out, archive, func(name string) string {
+		if name = path.Join("/", name); !state.IsPathWithin(name, top) {
 			return ""
 		}
 		count++
@@ -217,7 +217,7 @@ func forEachRegularFile(archive io.Reader, f func(name string, size int64, conte
 
 // peekFileHeader returns the first bytes of a file, by which its type is recognised, without consuming them.
 func peekFileHeader(content *bufio.Reader) []byte {
-	head, _ := content.Peek(database.HeadSize)
+	head, _ := content.Peek(database.FileHeaderSize)
 	return head
 }
 
@@ -227,7 +227,7 @@ func repackSQLiteFiles(to io.Writer, archive io.Reader) error {
 	out := tar.NewWriter(to)
 	numbers := map[string]int{}
 	err := forEachRegularFile(archive, func(name string, size int64, content *bufio.Reader) error {
-		suffix, is := database.SQLitePart(name, peekFileHeader(content))
+		suffix, is := database.IsSQLiteDatabaseOrLog(name, peekFileHeader(content))
 		if !is {
 			return nil
 		}
@@ -251,12 +251,12 @@ func repackSQLiteFiles(to io.Writer, archive io.Reader) error {
 	return out.Close()
 }
 
-// DataFiles returns the names of the files in a tar archive that hold the data of db, and fails if there are none. The
+// ListDatabaseFiles returns the names of the files in a tar archive that hold the data of db, and fails if there are none. The
 // database's kind must define IsDataFile.
-func DataFiles(archive io.Reader, db state.Database) (names []string, err error) {
-	isDataFile := database.Named(db.Kind).IsDataFile
+func ListDatabaseFiles(archive io.Reader, db state.Database) (names []string, err error) {
+	isDataFile := database.KindByName(db.Kind).IsDataFile
 	err = forEachRegularFile(archive, func(name string, _ int64, content *bufio.Reader) error {
-		if state.Within("/"+name, path.Join("/", db.Directory)) && isDataFile(name, peekFileHeader(content)) {
+		if state.IsPathWithin("/"+name, path.Join("/", db.Directory)) && isDataFile(name, peekFileHeader(content)) {
 			names = append(names, name)
 		}
 		return nil
@@ -267,9 +267,9 @@ func DataFiles(archive io.Reader, db state.Database) (names []string, err error)
 	return names, err
 }
 
-// CopyFile writes the content of one file in a tar archive to a writer. It writes nothing if the archive has no such
+// ExtractFile writes the content of one file in a tar archive to a writer. It writes nothing if the archive has no such
 // file.
-func CopyFile(to io.Writer, archive io.Reader, file string) error {
+func ExtractFile(to io.Writer, archive io.Reader, file string) error {
 	return forEachRegularFile(archive, func(name string, _ int64, content *bufio.Reader) (err error) {
 		if name == file {
 			_, err = io.Copy(to, content)

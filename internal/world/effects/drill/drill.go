@@ -115,7 +115,7 @@ func (e *Effects) drill(ctx context.Context, node, made, source, out string, key
 	if err != nil {
 		return d, err
 	}
-	facts, err := h.Probe(ctx, host.ProbeOptions{Service: e.Reach.Nodes[node].Service})
+	facts, err := h.Probe(ctx, host.ProbeOptions{Service: e.Reach.Nodes[node].DockerUnit})
 	if err != nil && !errors.Is(err, host.ErrIncomplete) {
 		return d, err
 	}
@@ -159,7 +159,7 @@ func noJudge(d *state.Drill, made string, notRenewed error) error {
 	switch {
 	case said == "":
 		return nil
-	case state.NewerEngine(made, d.EngineVersion):
+	case state.IsNewerEngine(made, d.EngineVersion):
 		d.Problem = ""
 		return fmt.Errorf("the engine of %s is too old to judge the backup: it is %s, and the backup was made with %s. It said: %s", d.Node, d.EngineVersion, made, said)
 	case notRenewed != nil:

@@ -47,7 +47,7 @@ func TestAnEngineThatNobodyCouldAskSaysNothingOfTheBackup(t *testing.T) {
 	if err := os.WriteFile(helper, []byte("of another system"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	pool, err := host.NewPool([]ssh.Target{{Name: "w1", Local: true, Become: "sudo"}}, host.Options{Helper: helper})
+	pool, err := host.NewPool([]ssh.Target{{Name: "w1", Local: true, Become: "sudo"}}, host.Options{HelperPaths: helper})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +173,7 @@ func TestWhoIsNoJudge(t *testing.T) {
 func TestADrillOfADamagedBackupSpeaksAgainstIt(t *testing.T) {
 	declared, dir, ids := effectstest.NewRepositoryWithBackups(t, 1)
 	room := newEffects(declared)
-	room.Reach.ConfiguredKey = func() (string, bool) { return "", false }
+	room.Reach.ConfiguredUnlockKey = func() (string, bool) { return "", false }
 	object := filepath.Join(dir, ids[0], "swarm.tar.zst")
 	data, err := os.ReadFile(object)
 	if err != nil {

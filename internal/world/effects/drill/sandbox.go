@@ -24,17 +24,17 @@ import (
 func (e *Effects) RunningContainers(ctx context.Context, node string) (ids map[string][]string, err error) {
 	return reach.QueryEngine(ctx, e.Reach, node, reach.SlowCallTimeout,
 		func(c *engine.Client, ctx context.Context) (map[string][]string, error) {
-			return c.WorkloadContainers(ctx, false)
+			return c.ContainerIDsByWorkload(ctx, false)
 		})
 }
 
-// LastLines returns the last lines of a service's or container's log on a node, or nil. Of several containers it uses
+// LastLogLines returns the last lines of a service's or container's log on a node, or nil. Of several containers it uses
 // the longest log, because the newest task may only just have started.
-func (e *Effects) LastLines(ctx context.Context, node, name string) (lines []string) {
+func (e *Effects) LastLogLines(ctx context.Context, node, name string) (lines []string) {
 	_ = e.Reach.OnEngineFor(ctx, node, reach.SlowCallTimeout, func(ctx context.Context, c *engine.Client) error {
-		ids, err := c.WorkloadContainers(ctx, true)
+		ids, err := c.ContainerIDsByWorkload(ctx, true)
 		for _, id := range ids[name] {
-			if last, _ := c.LastLines(ctx, id, 15); len(last) > len(lines) {
+			if last, _ := c.LastLogLines(ctx, id, 15); len(last) > len(lines) {
 				lines = last
 			}
 		}
@@ -43,22 +43,22 @@ func (e *Effects) LastLines(ctx context.Context, node, name string) (lines []str
 	return lines
 }
 
-// Clients returns the names of the workloads that must not start until the rows in the restored databases have been
+// DatabaseClients returns the names of the workloads that must not start until the rows in the restored databases have been
 // counted. It returns nil if there is no database, or if a database depends on another container.
-func (s *DrillSubject) Clients() []string {
-	servers := lists.Filter(s.Workloads, func(w DrillWorkload) bool { return w.IsDatabase })
-	if len(servers) == 0 || slices.ContainsFunc(servers, func(w DrillWorkload) bool { return w.dependsOnOtherContainer }) {
+func (s *Selection) DatabaseClients() []string {
+	servers := lists.Filter(s.Workloads, func(w Workload) bool { return w.IsDatabase })
+	if len(servers) == 0 || slices.ContainsFunc(servers, func(w Workload) bool { return w.dependsOnOtherContainer }) {
 		return nil
 	}
-	clients := lists.Filter(s.Workloads, func(w DrillWorkload) bool { return !w.IsDatabase })
-	return lists.Map(clients, func(w DrillWorkload) string { return w.Name })
+	clients := lists.Filter(s.Workloads, func(w Workload) bool { return !w.IsDatabase })
+	return lists.Map(clients, func(w Workload) string { return w.Name })
 }
 
-// HoldServices keeps the given services from starting in a drill's sandbox, and lets all other services start.
-func (e *Effects) HoldServices(ctx context.Context, sandbox ports.Shape, services []string) error {
+// BlockServiceStarts keeps the given services from starting in a drill's sandbox, and lets all other services start.
+func (e *Effects) BlockServiceStarts(ctx context.Context, sandbox ports.Shape, services []string) error {
 	labels := map[string]string{}
 	for _, name := range services {
-		labels[engine.HoldLabel+name] = "true"
+		labels[engine.BlockStartLabelPrefix+name] = "true"
 	}
 	guard := host.Guard{Cluster: sandbox.Cluster, MachineID: sandbox.Host.MachineID}
 	return e.Reach.GuardedEngine(ctx, sandbox.Node, guard, func(ctx context.Context, c *engine.Client) error {
@@ -74,10 +74,10 @@ func (e *Effects) HoldServices(ctx context.Context, sandbox ports.Shape, service
 // absolute paths or the names of volumes in a sandbox.
 const printSmallFilesScript = `cd /var/lib/docker/volumes && for place; do find "$place" -maxdepth 5 -type f -size -128 -exec cat {} + | head -c 1000000; done`
 
-// Upstreams returns the other applications that a workload in a sandbox seems to connect to. It looks for their host
+// FindUpstreamApplications returns the other applications that a workload in a sandbox seems to connect to. It looks for their host
 // names in the workload's mounted files, and among the words of the given log lines.
-func (e *Effects) Upstreams(
-	ctx context.Context, node string, c *DrillContents, workload DrillWorkload, log []string,
+func (e *Effects) FindUpstreamApplications(
+	ctx context.Context, node string, c *BackupApplications, workload Workload, log []string,
 ) []string {
 	texts := []string{"//" + strings.NewReplacer(" ", " //", `"`, " //", "'", " //").Replace(strings.Join(log, " "))}
 	if h, err := e.Reach.Host(node); err == nil {
@@ -87,25 +87,25 @@ func (e *Effects) Upstreams(
 		texts = append(texts, files)
 	}
 	return applications.Dependencies(lists.Map(c.dependencyCandidates, func(peer applications.Workload) applications.Workload {
-		if peer.Application == workload.Owner {
+		if peer.Application == workload.ApplicationName {
 			peer.Env = texts
 		}
 		return peer
-	}))[workload.Owner]
+	}))[workload.ApplicationName]
 }
 
-// Comparison is the result of comparing the row counts of a restored database with those that the backup recorded.
-type Comparison struct {
-	Lack   string // describes the missing rows without naming tables; "" if none are missing
-	Tables int    // the number of recorded tables that were found with their rows
-	Keys   int    // the number of keys that were found in an in-memory database
+// RowComparison is the result of comparing the row counts of a restored database with those that the backup recorded.
+type RowComparison struct {
+	MissingRowsMessage string // describes the missing rows without naming tables; "" if none are missing
+	Tables             int    // the number of recorded tables that were found with their rows
+	Keys               int    // the number of keys that were found in an in-memory database
 }
 
-// CheckContents counts the rows of the database that runs on a restored source, and compares them with the recorded
+// CompareRestoredRows counts the rows of the database that runs on a restored source, and compares them with the recorded
 // counts. An error means that the database can't be counted, at least not yet.
-func (e *Effects) CheckContents(
+func (e *Effects) CompareRestoredRows(
 	ctx context.Context, node string, held state.BackupData, recorded state.Contents,
-) (c Comparison, err error) {
+) (c RowComparison, err error) {
 	h, err := e.Reach.Host(node)
 	if err != nil {
 		return c, err
@@ -122,7 +122,7 @@ func (e *Effects) CheckContents(
 		now.Path = cmp.Or(held.Path, held.Subject())
 	}
 	request := ports.DataRequest{Source: now, Host: state.Host{MachineID: words.LastLine(machineID)}}
-	now.Contents, err = e.Reach.Sources.CountRunning(ctx, request)
+	now.Contents, err = e.Reach.Sources.CountLiveRows(ctx, request)
 	if restored := now.ContentsLike(recorded); restored != nil {
 		return compareRows(*restored, recorded), nil
 	}
@@ -132,7 +132,7 @@ func (e *Effects) CheckContents(
 // compareRows compares the row counts of a restored database with the recorded ones. It tolerates writes between the
 // copy and the count: sessions and queues are not compared, and a few small tables may have lost their rows. Table
 // statistics are not used, because a restore resets them.
-func compareRows(restored, recorded state.Contents) (c Comparison) {
+func compareRows(restored, recorded state.Contents) (c RowComparison) {
 	const fewRows = 100
 	find := restored.Index()
 	filled := lists.Filter(recorded.List(), func(t state.Table) bool { return t.Rows > 0 && !t.Transient })
@@ -141,7 +141,7 @@ func compareRows(restored, recorded state.Contents) (c Comparison) {
 		switch now, _ := find(was.Mark); {
 		case now.HasLostMost(was):
 			lost = append(lost, was)
-		case database.Named(recorded.Kind).IsInMemory():
+		case database.KindByName(recorded.Kind).IsInMemory():
 			c.Keys += int(now.Rows)
 		case !now.Unknown:
 			c.Tables++
@@ -151,17 +151,17 @@ func compareRows(restored, recorded state.Contents) (c Comparison) {
 	hasLostLargeTable := len(lost) > 0 && lost[0].Rows > fewRows
 	switch {
 	case restored.Count == 0 && recorded.Count > 0:
-		c.Lack = fmt.Sprintf("%s has no tables, and had %d at the backup", recorded.Words(), recorded.Count)
+		c.MissingRowsMessage = fmt.Sprintf("%s has no tables, and had %d at the backup", recorded.Words(), recorded.Count)
 	case hasLostMostTables || hasLostLargeTable:
 		now, _ := find(lost[0].Mark)
-		c.Lack = fmt.Sprintf("%s lacks most rows of %s: the largest has %d of %d",
+		c.MissingRowsMessage = fmt.Sprintf("%s lacks most rows of %s: the largest has %d of %d",
 			recorded.Words(), words.Count(len(lost), "table", "tables"), now.Rows, lost[0].Rows)
 	}
 	return c
 }
 
-// Listening returns the ports on which each running service and standalone container on a node listens.
-func (e *Effects) Listening(ctx context.Context, node string) (state.Listening, error) {
+// ListeningPorts returns the ports on which each running service and standalone container on a node listens.
+func (e *Effects) ListeningPorts(ctx context.Context, node string) (state.Listening, error) {
 	h, err := e.Reach.Host(node)
 	if err != nil {
 		return nil, err
@@ -177,7 +177,7 @@ func (e *Effects) Listening(ctx context.Context, node string) (state.Listening, 
 			if c.ServiceName != "" {
 				IntersectListeningPorts(found, "service."+c.ServiceName, byID[c.ID])
 			} else {
-				IntersectListeningPorts(found, state.ContainerPart+"."+c.Name, byID[c.ID])
+				IntersectListeningPorts(found, state.ContainerIDKind+"."+c.Name, byID[c.ID])
 			}
 		}
 		return err

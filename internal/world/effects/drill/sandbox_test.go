@@ -24,7 +24,7 @@ func TestARestoredDatabaseIsComparedWithItsRecord(t *testing.T) {
 		restored  state.Contents
 		isLacking bool
 	}{{contents(480, 0, 9, 0), false}, {contents(0, 3, 8, 9000), true}, {contents(500), true}, {contents(), true}} {
-		if lack := compareRows(c.restored, contents(500, 3, 8, 9000).Public()).Lack; (lack != "") != c.isLacking || strings.Contains(lack, "orders") {
+		if lack := compareRows(c.restored, contents(500, 3, 8, 9000).Public()).MissingRowsMessage; (lack != "") != c.isLacking || strings.Contains(lack, "orders") {
 			t.Errorf("%v: %q", c.restored.Tables, lack)
 		}
 	}

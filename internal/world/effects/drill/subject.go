@@ -20,12 +20,12 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// DrillWorkload is a service or a standalone container in a backup that a drill may start.
-type DrillWorkload struct {
+// Workload is a service or a standalone container in a backup that a drill may start.
+type Workload struct {
 	state.Application
-	engine.Restriction
+	engine.DrillRestriction
 	Kind                    string // "service" or "container"
-	Owner                   string // the name of the application that the workload belongs to
+	ApplicationName         string // the name of the application that the workload belongs to
 	IsDatabase              bool
 	networks                []string // the swarm networks that a container joins, as "network.NAME"
 	definition              string   // the workload's part of the fingerprint; it may hold secrets
@@ -33,36 +33,36 @@ type DrillWorkload struct {
 }
 
 // ID returns "service.NAME" or "container.NAME", which is the workload's key in state.Listening.
-func (w DrillWorkload) ID() string { return w.Kind + "." + w.Name }
+func (w Workload) ID() string { return w.Kind + "." + w.Name }
 
-// DrillContents holds the applications in a backup, with their workloads, data and dependencies. A drill selects what
+// BackupApplications holds the applications in a backup, with their workloads, data and dependencies. A drill selects what
 // to restore from it.
-type DrillContents struct {
+type BackupApplications struct {
 	backup               state.Backup // the manifest, with the encrypted volume names and paths filled in
 	sharedDirectories    state.Backup // holds only the directories that applications share, with the size of each owned path
-	workloads            []DrillWorkload
+	workloads            []Workload
 	dependencies         map[string][]string     // the applications that each application depends on
 	dependencyCandidates []applications.Workload // all workloads, in the form that is used to find dependencies
 }
 
-// DrillSubject is the part of a backup that the drill of one application restores.
-type DrillSubject struct {
-	Backup    state.Backup    // the manifest, without the data and containers of other applications
-	Workloads []DrillWorkload // the workloads that are started, and must stay up
-	Parts     []string        // the values for the restore's -only flag
-	Bytes     int64           // the size of the data on disk
-	Own       []string        // the application, and the applications that its definitions depend on
+// Selection is the part of a backup that the drill of one application restores.
+type Selection struct {
+	Backup               state.Backup // the manifest, without the data and containers of other applications
+	Workloads            []Workload   // the workloads that are started, and must stay up
+	OnlySelectors        []string     // the values for the restore's -only flag
+	Bytes                int64        // the size of the data on disk
+	RequiredApplications []string     // the application, and the applications that its definitions depend on
 
 	// The remaining fields hold phrases for messages. If either of the first two is not empty, nothing is started.
-	Missing    []string // parts that the backup should hold, but does not
-	Unstored   []string // images that only a registry has
-	NotStarted []string // workloads that are skipped, because they need privileges or are not in a partial backup
-	Without    []string // mounts that a workload does not get, or gets empty
+	MissingFromBackup  []string // parts that the backup should hold, but does not
+	RegistryOnlyImages []string // images that only a registry has
+	NotStarted         []string // workloads that are skipped, because they need privileges or are not in a partial backup
+	OmittedMounts      []string // mounts that a workload does not get, or gets empty
 }
 
-// DrillContents decrypts the service and container definitions in a backup, and returns the applications that can be
+// ReadBackupApplications decrypts the service and container definitions in a backup, and returns the applications that can be
 // drilled.
-func (e *Effects) DrillContents(ctx context.Context, repository string, b state.Backup) (*DrillContents, error) {
+func (e *Effects) ReadBackupApplications(ctx context.Context, repository string, b state.Backup) (*BackupApplications, error) {
 	objects, err := e.Contents.ObjectsOf(ctx, repository, b.ID)
 	if err != nil {
 		return nil, err
@@ -97,10 +97,10 @@ func (e *Effects) DrillContents(ctx context.Context, repository string, b state.
 
 func newBackupApplications(
 	b state.Backup, objects *swarmobjects.Objects, definitions map[string]engine.Definition,
-) *DrillContents {
-	c := &DrillContents{backup: b, dependencyCandidates: engine.Workloads(objects, definitions)}
+) *BackupApplications {
+	c := &BackupApplications{backup: b, dependencyCandidates: engine.Workloads(objects, definitions)}
 	c.dependencies = applications.Dependencies(c.dependencyCandidates)
-	_, restrictions := engine.IsolateObjects(objects)
+	_, restrictions := engine.IsolateObjectsForDrill(objects)
 	specs := map[string]string{}
 	for _, s := range objects.Services {
 		specs[s.Spec.Name] = s.ID + jsonText(s.Spec.TaskTemplate.ContainerSpec) +
@@ -108,26 +108,26 @@ func newBackupApplications(
 	}
 	for _, a := range swarmobjects.Applications(objects.Services, nil) {
 		a.Tasks, a.Finished = objects.Tasks[a.Name], objects.Finished[a.Name]
-		c.dependencies[a.Name] = append(c.dependencies[a.Name], panels.Databases[a.Name]...)
-		c.workloads = append(c.workloads, DrillWorkload{
-			Application: a, Restriction: restrictions[a.Name], Kind: "service",
-			Owner: cmp.Or(a.Stack, a.Name), definition: specs[a.Name],
+		c.dependencies[a.Name] = append(c.dependencies[a.Name], panels.DatabaseServicesByPanel[a.Name]...)
+		c.workloads = append(c.workloads, Workload{
+			Application: a, DrillRestriction: restrictions[a.Name], Kind: "service",
+			ApplicationName: cmp.Or(a.Stack, a.Name), definition: specs[a.Name],
 		})
 	}
 	for _, held := range b.Containers {
-		_, restriction := definitions[held.ID()].Isolated()
+		_, restriction := definitions[held.ID()].IsolateForDrill()
 		a := state.Application{
 			Name: held.Name, Image: held.Image, Mounts: held.Mounts,
 			Tasks: []state.PlannedTask{{NodeID: held.NodeID}}, Finished: !held.Running && !held.Restarting,
 		}
-		w := DrillWorkload{
-			Application: a, Restriction: restriction, Kind: state.ContainerPart, Owner: held.Application,
+		w := Workload{
+			Application: a, DrillRestriction: restriction, Kind: state.ContainerIDKind, ApplicationName: held.Application,
 			definition: held.Origin, dependsOnOtherContainer: len(definitions[held.ID()].Owners) > 0,
 		}
 		onlyThis := map[string]engine.Definition{held.ID(): definitions[held.ID()]}
 		for _, joined := range engine.Workloads(&swarmobjects.Objects{}, onlyThis) {
 			for _, n := range objects.Networks {
-				if joined.Names[n.Name] != nil {
+				if joined.NamesByNetwork[n.Name] != nil {
 					w.networks = append(w.networks, "network."+n.Name)
 				}
 			}
@@ -138,34 +138,34 @@ func newBackupApplications(
 }
 
 // Applications returns the names of the backup's applications, sorted.
-func (c *DrillContents) Applications() []string {
-	names := lists.Set(lists.Map(c.workloads, func(w DrillWorkload) string { return w.Owner }))
-	return lists.Filter(names, func(name string) bool { return state.Includes(c.backup.Only, name) })
+func (c *BackupApplications) Applications() []string {
+	names := lists.Set(lists.Map(c.workloads, func(w Workload) string { return w.ApplicationName }))
+	return lists.Filter(names, func(name string) bool { return state.IncludesApplication(c.backup.Only, name) })
 }
 
-// Subject returns the part of the backup that a drill of one application restores: the application, the additional
+// SelectForDrill returns the part of the backup that a drill of one application restores: the application, the additional
 // applications in upstreams, and everything that these depend on.
-func (c *DrillContents) Subject(application string, upstreams ...string) *DrillSubject {
-	own := append([]string{application}, applications.Required(c.dependencies, application)...)
-	s := &DrillSubject{Backup: c.backup, Own: own}
+func (c *BackupApplications) SelectForDrill(application string, upstreams ...string) *Selection {
+	own := append([]string{application}, applications.TransitiveDependencies(c.dependencies, application)...)
+	s := &Selection{Backup: c.backup, RequiredApplications: own}
 	s.Backup.Data, s.Backup.Containers = nil, nil
-	names := slices.Concat(s.Own, upstreams, applications.Required(c.dependencies, upstreams...))
+	names := slices.Concat(s.RequiredApplications, upstreams, applications.TransitiveDependencies(c.dependencies, upstreams...))
 	backup := c.backupNarrowedTo(names)
 	for _, w := range c.workloads {
 		switch {
-		case !slices.Contains(names, w.Owner), w.Needs != "" && !w.IsToRun():
-		case !state.Includes(c.backup.Only, w.Owner):
-			s.NotStarted = lists.AppendNew(s.NotStarted, "this partial backup does not hold "+w.Owner)
-		case w.Needs != "":
-			s.NotStarted = append(s.NotStarted, w.Name+" needs "+w.Needs)
+		case !slices.Contains(names, w.ApplicationName), w.RequiredPrivilege != "" && !w.IsToRun():
+		case !state.IncludesApplication(c.backup.Only, w.ApplicationName):
+			s.NotStarted = lists.AppendNew(s.NotStarted, "this partial backup does not hold "+w.ApplicationName)
+		case w.RequiredPrivilege != "":
+			s.NotStarted = append(s.NotStarted, w.Name+" needs "+w.RequiredPrivilege)
 		default:
 			s.addWorkload(backup, w)
 		}
 	}
 	for i, d := range s.Backup.Data { // a shared directory also holds other applications' databases
 		s.Backup.Data[i].Contents = lists.Filter(d.Contents, func(db state.Contents) bool {
-			return !slices.ContainsFunc(c.workloads, func(w DrillWorkload) bool {
-				return w.Name == db.Name && !slices.Contains(names, w.Owner)
+			return !slices.ContainsFunc(c.workloads, func(w Workload) bool {
+				return w.Name == db.Name && !slices.Contains(names, w.ApplicationName)
 			})
 		})
 	}
@@ -174,7 +174,7 @@ func (c *DrillContents) Subject(application string, upstreams ...string) *DrillS
 
 // addWorkload adds a workload to the subject, with its image, data and definition from b. It records what b lacks of
 // them.
-func (s *DrillSubject) addWorkload(b *state.Backup, w DrillWorkload) {
+func (s *Selection) addWorkload(b *state.Backup, w Workload) {
 	images := lists.Filter(b.Data, func(d state.BackupData) bool {
 		if d.Kind != state.DataImage {
 			return false
@@ -188,9 +188,9 @@ func (s *DrillSubject) addWorkload(b *state.Backup, w DrillWorkload) {
 	case !w.IsToRun():
 		return
 	case len(images) > 0, state.IsLocalImage(w.Image) && !w.Excluded:
-		s.Missing = lists.AppendNew(s.Missing, "the image "+w.Image)
+		s.MissingFromBackup = lists.AppendNew(s.MissingFromBackup, "the image "+w.Image)
 	default:
-		s.Unstored = lists.AppendNew(s.Unstored, w.Image)
+		s.RegistryOnlyImages = lists.AppendNew(s.RegistryOnlyImages, w.Image)
 	}
 	for _, d := range append(stored, w.usedSources(b)...) {
 		hasSamePlace := func(o state.BackupData) bool {
@@ -198,12 +198,12 @@ func (s *DrillSubject) addWorkload(b *state.Backup, w DrillWorkload) {
 		}
 		switch {
 		case d.Missing:
-			s.Missing = lists.AppendNew(s.Missing, d.ID())
+			s.MissingFromBackup = lists.AppendNew(s.MissingFromBackup, d.ID())
 		case s.Backup.Source(d.ID()) != nil:
 		case slices.ContainsFunc(s.Backup.Data, hasSamePlace):
-			s.Without = lists.AppendNew(s.Without, w.Name+" runs without "+d.ID()+", on the copy of another node")
+			s.OmittedMounts = lists.AppendNew(s.OmittedMounts, w.Name+" runs without "+d.ID()+", on the copy of another node")
 		default:
-			d.Application, d.OtherApplications = w.Owner, nil // so that the restore skips no directory as another's
+			d.Application, d.OtherApplications = w.ApplicationName, nil // so that the restore skips no directory as another's
 			plain := contents.WithPlainLocalStorage(d)
 			s.Backup.Data = append(s.Backup.Data, plain)
 			s.Bytes += plain.SizeOnDisk()
@@ -214,16 +214,16 @@ func (s *DrillSubject) addWorkload(b *state.Backup, w DrillWorkload) {
 
 // addDefinition selects a workload's definition for the restore. If the workload is meant to run, it is also added to
 // Workloads, and the data and mounts that it will lack are recorded.
-func (s *DrillSubject) addDefinition(b *state.Backup, w DrillWorkload) {
-	s.Parts = lists.AppendNew(s.Parts, append([]string{"application." + w.Owner}, w.networks...)...)
+func (s *Selection) addDefinition(b *state.Backup, w Workload) {
+	s.OnlySelectors = lists.AppendNew(s.OnlySelectors, append([]string{"application." + w.ApplicationName}, w.networks...)...)
 	isNamed := func(c state.BackupContainer) bool { return c.Name == w.Name }
-	if w.Kind == state.ContainerPart && !slices.ContainsFunc(s.Backup.Containers, isNamed) {
+	if w.Kind == state.ContainerIDKind && !slices.ContainsFunc(s.Backup.Containers, isNamed) {
 		held := lists.Find(b.Containers, func(c state.BackupContainer) bool {
-			return isNamed(c) && c.Application == w.Owner
+			return isNamed(c) && c.Application == w.ApplicationName
 		})
 		held.Running, held.Restarting = w.IsToRun(), false
 		if held.Missing {
-			s.Missing = append(s.Missing, held.ID())
+			s.MissingFromBackup = append(s.MissingFromBackup, held.ID())
 		}
 		s.Backup.Containers = append(s.Backup.Containers, held)
 	}
@@ -237,25 +237,25 @@ func (s *DrillSubject) addDefinition(b *state.Backup, w DrillWorkload) {
 	})
 	for _, db := range b.Homeless {
 		if db.Name == w.Name && !isDumped {
-			s.Missing = append(s.Missing, "the data of "+db.Words())
+			s.MissingFromBackup = append(s.MissingFromBackup, "the data of "+db.Words())
 		}
 	}
-	without := slices.Clone(w.Without)
+	without := slices.Clone(w.DeniedHostResources)
 	for _, m := range w.Mounts {
-		one := DrillWorkload{Application: state.Application{Mounts: []state.DataMount{m}}}
+		one := Workload{Application: state.Application{Mounts: []state.DataMount{m}}}
 		needsSource := isDataMount(m) && m.AnonymousAt == "" && !isDumped
 		if needsSource && !slices.ContainsFunc(s.Backup.Data, one.usesSource) {
 			without = append(without, "the content of "+m.Source)
 		}
 	}
 	for _, part := range without {
-		s.Without = append(s.Without, fmt.Sprintf("%s runs without %s", w.Name, part))
+		s.OmittedMounts = append(s.OmittedMounts, fmt.Sprintf("%s runs without %s", w.Name, part))
 	}
 }
 
 // usedSources returns the volumes, directories and dumps in b that the workload uses. If b has a separate copy from
 // each node, only the copies from the nodes of the workload's tasks are returned.
-func (w DrillWorkload) usedSources(b *state.Backup) []state.BackupData {
+func (w Workload) usedSources(b *state.Backup) []state.BackupData {
 	return lists.Filter(b.Data, func(d state.BackupData) bool {
 		if !w.usesSource(d) || d.IsLeftBehind {
 			return false
@@ -269,7 +269,7 @@ func (w DrillWorkload) usedSources(b *state.Backup) []state.BackupData {
 
 // isDatabaseServerOf reports whether the workload is the database server for d, which must be one of its sources. A
 // server that had crashed at the time of the backup is recognised by its files.
-func (w DrillWorkload) isDatabaseServerOf(d state.BackupData) bool {
+func (w Workload) isDatabaseServerOf(d state.BackupData) bool {
 	ran := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
 		return db.Name == w.Name && db.Kind != state.SQLite
 	})
@@ -283,7 +283,7 @@ func (w DrillWorkload) isDatabaseServerOf(d state.BackupData) bool {
 	return len(d.Databases) == 0 && mountsInstance
 }
 
-func (w DrillWorkload) usesSource(d state.BackupData) bool {
+func (w Workload) usesSource(d state.BackupData) bool {
 	v, isOfService := d.ServiceVolume()
 	switch {
 	case d.Dump != nil:
@@ -295,20 +295,20 @@ func (w DrillWorkload) usesSource(d state.BackupData) bool {
 	}
 	dir := cmp.Or(d.Path, d.Subject())
 	return d.Kind == state.DataDirectory && slices.ContainsFunc(w.Mounts, func(m state.DataMount) bool {
-		overlaps := state.SourceMatches(m.Source, dir) || state.Within(m.Source, dir) || state.Within(dir, m.Source)
+		overlaps := state.MountSourceMatches(m.Source, dir) || state.IsPathWithin(m.Source, dir) || state.IsPathWithin(dir, m.Source)
 		return m.Type == state.MountBind && isDataMount(m) && overlaps
 	})
 }
 
 func isDataMount(m state.DataMount) bool {
-	return m.Type == state.MountVolume || applications.IsData(m.Source, "")
+	return m.Type == state.MountVolume || applications.IsDataPath(m.Source, "")
 }
 
 // Fingerprint returns a short hash of the subject's definitions, images and data locations, and of the path and text of
 // the page that the drill expects. The hash is stored unencrypted. So it is short, and it covers random IDs, which keep
 // anyone from guessing a secret from it.
-func (s *DrillSubject) Fingerprint(path, text string) string {
-	parts := lists.Map(s.Workloads, func(w DrillWorkload) string { return w.definition })
+func (s *Selection) Fingerprint(path, text string) string {
+	parts := lists.Map(s.Workloads, func(w Workload) string { return w.definition })
 	for _, d := range s.Backup.Data {
 		holder := lists.Find(s.Backup.Stored, func(o state.StoredObject) bool { return o.Name == d.Object })
 		parts = append(parts, d.ID()+holder.Snapshot.Repository+jsonText(d.Image))
@@ -325,19 +325,19 @@ func jsonText[T any](value T) string {
 // measureSharedDirectories finds the paths that workloads mount inside the shared directories in data, and records them
 // with their sizes in c.sharedDirectories. The sources in data must include their encrypted fields. A directory that
 // can't be read is drilled as a whole, which then reveals the error.
-func (c *DrillContents) measureSharedDirectories(
+func (c *BackupApplications) measureSharedDirectories(
 	ctx context.Context, repo *repository.Repository, data []state.BackupData,
 	objects *swarmobjects.Objects, definitions map[string]engine.Definition,
 ) {
 	isMounted := func(o state.OwnedPath) bool { return !o.IsFolder && len(o.Users) > 0 }
-	for _, outer := range lists.Filter(data, applications.MayBeDivided) {
+	for _, outer := range lists.Filter(data, applications.MayHoldSeveralApplications) {
 		mounted := lists.Filter(contents.ApplicationPathsIn(&c.backup, outer, objects, definitions), isMounted)
 		held := c.backup.Source(outer.ID())
 		if len(mounted) == 0 || held == nil {
 			continue
 		}
 		var err error
-		if outer.Owned, err = repo.MeasureOwned(ctx, c.backup.ID, *held, mounted); err == nil {
+		if outer.Owned, err = repo.MeasurePathsInSource(ctx, c.backup.ID, *held, mounted); err == nil {
 			c.sharedDirectories.Data = append(c.sharedDirectories.Data, outer)
 		}
 	}
@@ -345,14 +345,14 @@ func (c *DrillContents) measureSharedDirectories(
 
 // backupNarrowedTo returns the backup as the named applications need it. Each directory that they share with other
 // applications is replaced by the paths that they own in it, unless one of them mounts the whole directory.
-func (c *DrillContents) backupNarrowedTo(names []string) *state.Backup {
+func (c *BackupApplications) backupNarrowedTo(names []string) *state.Backup {
 	b := c.backup
 	b.Data = nil
 	isDrilled := func(name string) bool { return slices.Contains(names, name) }
 	for _, d := range c.backup.Data {
 		outer := c.sharedDirectories.Source(d.ID())
-		isMountedWhole := slices.ContainsFunc(c.workloads, func(w DrillWorkload) bool {
-			return isDrilled(w.Owner) && applications.MountsWhole(w.Mounts, d.Path)
+		isMountedWhole := slices.ContainsFunc(c.workloads, func(w Workload) bool {
+			return isDrilled(w.ApplicationName) && applications.MountsWholeDirectory(w.Mounts, d.Path)
 		})
 		if outer == nil || isMountedWhole {
 			b.Data = append(b.Data, d)
@@ -361,7 +361,7 @@ func (c *DrillContents) backupNarrowedTo(names []string) *state.Backup {
 		owned := lists.Filter(outer.Owned, func(o state.OwnedPath) bool {
 			return slices.ContainsFunc(o.Applications, isDrilled)
 		})
-		for _, o := range state.Outermost(owned) {
+		for _, o := range state.OutermostPaths(owned) {
 			inner := d.Inner(o)
 			inner.Contents = append(inner.Contents, sqliteTablesInside(outer.Contents, o)...)
 			b.Data = append(b.Data, inner)

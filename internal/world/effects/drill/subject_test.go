@@ -47,22 +47,22 @@ func TestDrillSubject(t *testing.T) {
 		"lost":    "[] [the image lost:1] [] [] []",
 		"built":   "[] [the image localhost/built:1] [] [] []",
 	} {
-		s := contents.Subject(name)
-		if got := fmt.Sprint(lists.Map(s.Backup.Data, state.BackupData.ID), s.Missing, s.Unstored, s.NotStarted, s.Without); got != want {
+		s := contents.SelectForDrill(name)
+		if got := fmt.Sprint(lists.Map(s.Backup.Data, state.BackupData.ID), s.MissingFromBackup, s.RegistryOnlyImages, s.NotStarted, s.OmittedMounts); got != want {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
 	}
 }
 
 func TestADrillIgnoresANeighboursDatabase(t *testing.T) {
-	c := DrillContents{backup: state.Backup{Data: []state.BackupData{{Kind: state.DataDirectory, Name: "/etc/panel",
+	c := BackupApplications{backup: state.Backup{Data: []state.BackupData{{Kind: state.DataDirectory, Name: "/etc/panel",
 		Instances: []state.Instance{{Directory: "./db/data"}}, Contents: []state.Contents{{Name: "db"}}}}}}
 	for _, name := range []string{"web", "db"} {
 		mounts := []state.DataMount{{Type: state.MountBind, Source: "/etc/panel/" + name}}
-		c.workloads = append(c.workloads, DrillWorkload{Owner: name, Application: state.Application{Name: name, Replicas: 1, Mounts: mounts}})
+		c.workloads = append(c.workloads, Workload{ApplicationName: name, Application: state.Application{Name: name, Replicas: 1, Mounts: mounts}})
 	}
 	for name, want := range map[string]bool{"web": false, "db": true} {
-		s := c.Subject(name)
+		s := c.SelectForDrill(name)
 		if isCounted := len(s.Backup.Data[0].Contents) > 0; isCounted != want || s.Workloads[0].IsDatabase != want {
 			t.Errorf("%s: %+v", name, s)
 		}
@@ -70,12 +70,12 @@ func TestADrillIgnoresANeighboursDatabase(t *testing.T) {
 }
 
 func TestALogNamesUpstreams(t *testing.T) {
-	var c DrillContents
+	var c BackupApplications
 	for name, network := range map[string]string{"proxy": "edge", "git": "edge", "wiki": "edge", "shop": "edge", "hidden": "other"} {
-		c.dependencyCandidates = append(c.dependencyCandidates, applications.Workload{Application: name, Names: map[string][]string{network: {name + "_web"}}})
+		c.dependencyCandidates = append(c.dependencyCandidates, applications.Workload{Application: name, NamesByNetwork: map[string][]string{network: {name + "_web"}}})
 	}
-	proxy := DrillWorkload{Owner: "proxy"}
-	if got := newEffects(reach.Options{Pool: new(host.Pool)}).Upstreams(t.Context(), "m1", &c, proxy, []string{`host not found in upstream "git_web:3000"`, "bad address 'wiki_web'", "bad address 'hidden_web'"}); fmt.Sprint(got) != "[git wiki]" {
+	proxy := Workload{ApplicationName: "proxy"}
+	if got := newEffects(reach.Options{Pool: new(host.Pool)}).FindUpstreamApplications(t.Context(), "m1", &c, proxy, []string{`host not found in upstream "git_web:3000"`, "bad address 'wiki_web'", "bad address 'hidden_web'"}); fmt.Sprint(got) != "[git wiki]" {
 		t.Error(got)
 	}
 }
@@ -92,7 +92,7 @@ func TestFingerprint(t *testing.T) {
 		if err := errors.Join(json.Unmarshal([]byte(change(services)), &objects.Services), json.Unmarshal([]byte(change(manifest)), &b)); err != nil {
 			t.Fatal(err)
 		}
-		return newBackupApplications(b, &objects, nil).Subject("web").Fingerprint("/", change("teapot"))
+		return newBackupApplications(b, &objects, nil).SelectForDrill("web").Fingerprint("/", change("teapot"))
 	}
 	for text, counts := range map[string]bool{"A=1": true, "sha256:1": true, "restic1": true, "teapot": true,
 		"B=1": false, "password1": false, "snapshot1": false, `"Replicas":1`: false, `"ForceUpdate":1`: false} {

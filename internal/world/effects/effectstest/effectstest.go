@@ -72,5 +72,5 @@ func NewRepositoryWithBackups(t *testing.T, n int) (reach.Options, string, []str
 
 // OptionsWithUnlockKey returns options whose configuration has the given unlock key, or no key if it is "".
 func OptionsWithUnlockKey(key string) reach.Options {
-	return reach.Options{Now: time.Now, ConfiguredKey: func() (string, bool) { return key, key != "" }}
+	return reach.Options{Now: time.Now, ConfiguredUnlockKey: func() (string, bool) { return key, key != "" }}
 }

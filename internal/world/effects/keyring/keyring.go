@@ -27,12 +27,12 @@ import (
 type Ring struct {
 	Reach *reach.Reach
 
-	keys parallel.Table[string, []byte] // by the swarm's ID
+	keys parallel.SyncMap[string, []byte] // by the swarm's ID
 	// replaced are the keys, by the swarm's ID, that were valid before a restore. The managers' disks are sealed with them.
-	replaced parallel.Table[string, [][]byte]
+	replaced parallel.SyncMap[string, [][]byte]
 	mu       sync.Mutex // for an addition to replaced
 	// besides are the keys that lay beside the restored backups, by the backup's ID.
-	besides parallel.Table[string, []byte]
+	besides parallel.SyncMap[string, []byte]
 }
 
 // SealKey encrypts the unlock key of the stop to the repository's recipients
@@ -121,7 +121,7 @@ func (ring *Ring) KeyCandidates(ctx context.Context, node, swarmID string) ([][]
 	keys, refusals := keysOf(ring.Reach.Managers(node), swarmID, func(name string) (swarm string, key []byte, err error) {
 		return reach.QueryEngineWithSwarmID(ctx, ring.Reach, name, reach.CallTimeout, (*engine.Client).UnlockKey)
 	})
-	if key, ok := ring.Reach.ConfiguredKey(); ok {
+	if key, ok := ring.Reach.ConfiguredUnlockKey(); ok {
 		keys = append(keys, []byte(key))
 	}
 	return keys, errors.Join(refusals...)
@@ -152,7 +152,7 @@ func (ring *Ring) keyOfBackup(b state.Backup) error {
 	if !b.Autolocked {
 		return nil
 	}
-	key, _ := ring.Reach.ConfiguredKey()
+	key, _ := ring.Reach.ConfiguredUnlockKey()
 	if KeyOfItsTime(b, []byte(key)) == nil {
 		return nil
 	}
@@ -200,7 +200,7 @@ func NoUnlockKey(node string, asked error) error {
 func (ring *Ring) ForgetKeys() { ring.keys.Clear() }
 
 // ForgetKey forgets the unlock key of one swarm.
-func (ring *Ring) ForgetKey(swarmID string) { ring.keys.Take(swarmID) }
+func (ring *Ring) ForgetKey(swarmID string) { ring.keys.LoadAndDelete(swarmID) }
 
 // KeyBeforeStop looks whether a key is at hand that opens the host's node key, and asks
 // the managers of a swarm that is to be replaced once more where none is: its unlock key
@@ -262,7 +262,7 @@ func (ring *Ring) KeyThatOpens(nodeKey []byte, op ports.Operation) ([]byte, erro
 		return nil, nil
 	}
 	var keys [][]byte
-	if key, ok := ring.Reach.ConfiguredKey(); ok {
+	if key, ok := ring.Reach.ConfiguredUnlockKey(); ok {
 		keys = append(keys, []byte(key))
 	}
 	keys = append(keys, ring.replaced.Get(op.SwarmID)...)
@@ -327,7 +327,7 @@ func (ring *Ring) Escrowed(backup string) []byte { return ring.besides.Get(backu
 // RememberKey gives the unlock key of a backup that is restored, and keeps one that
 // lay beside it for the steps to come, in memory only.
 func (ring *Ring) RememberKey(ctx context.Context, repo *repository.Repository, b state.Backup) error {
-	configured, _ := ring.Reach.ConfiguredKey()
+	configured, _ := ring.Reach.ConfiguredUnlockKey()
 	key, err := KeyOf(ctx, repo, b, []byte(configured))
 	if err != nil || string(key) == configured {
 		return errors.Join(err, ring.keyOfBackup(b))

@@ -30,7 +30,7 @@ type Locker struct {
 	locksAs  atomic.Pointer[clusterlock.Options] // of the last request for the cluster's lock
 	unlocked atomic.Bool                         // no manager answered that request
 	// holders are the repositories' locks as they were observed while the cluster's was waited for.
-	holders parallel.Table[string, lock.Sight]
+	holders parallel.SyncMap[string, lock.Sight]
 }
 
 // LockCluster takes the lock that a label of the swarm's spec keeps.
@@ -91,7 +91,7 @@ func (l *lockLabel) Change(ctx context.Context, change func(string) (string, boo
 	l.mu.Lock()
 	through := slices.Clone(l.through)
 	l.mu.Unlock()
-	var refusals []words.OfNode
+	var refusals []words.NodeMessage
 	for i, m := range through {
 		err := l.locker.Reach.OnEngine(ctx, m.Name, func(ctx context.Context, c *engine.Client) error {
 			set := func(ctx context.Context, c *engine.Client) error { return c.ChangeLabel(ctx, state.LockLabel, change) }
@@ -109,7 +109,7 @@ func (l *lockLabel) Change(ctx context.Context, change func(string) (string, boo
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		refusals = append(refusals, words.OfNode{Node: m.Name, Text: err.Error()})
+		refusals = append(refusals, words.NodeMessage{Node: m.Name, Text: err.Error()})
 	}
 	return reach.NoManager(refusals)
 }

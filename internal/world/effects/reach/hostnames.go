@@ -16,9 +16,9 @@ import (
 // HostnameSearchOn returns the hooks with which an engine client finds out, on the given nodes, under which hostname a
 // program has stored its data. Erlang programs such as RabbitMQ name their data after the host, and start empty if the
 // hostname changes.
-func (r *Reach) HostnameSearchOn(nodes ...string) engine.Hostnames {
-	search := func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
-		found, errs := parallel.Try(nodes, MaxConcurrentNodes, func(node string) ([]engine.DataName, error) {
+func (r *Reach) HostnameSearchOn(nodes ...string) engine.DataHostnameFinder {
+	search := func(ctx context.Context, mounts []engine.WritableMount) ([]engine.ErlangDataDirectory, error) {
+		found, errs := parallel.MapWithErrors(nodes, MaxConcurrentNodes, func(node string) ([]engine.ErlangDataDirectory, error) {
 			return r.findErlangNodeNames(ctx, node, mounts)
 		})
 		// An unreachable node must not keep programs down that don't depend on their hostname.
@@ -27,7 +27,7 @@ func (r *Reach) HostnameSearchOn(nodes ...string) engine.Hostnames {
 		}
 		return slices.Concat(found...), ctx.Err()
 	}
-	return engine.Hostnames{Search: search, Report: func(kept engine.KeptHostname) {
+	return engine.DataHostnameFinder{Search: search, Report: func(kept engine.DataHostnameNotice) {
 		if r.OnHostname != nil {
 			r.OnHostname(kept)
 		}
@@ -36,24 +36,26 @@ func (r *Reach) HostnameSearchOn(nodes ...string) engine.Hostnames {
 
 // DependsOnHostname reports whether the program that uses a mount would probably start with empty data, unless its
 // container gets the hostname under which the data was written.
-func DependsOnHostname(m engine.WritableMount) bool { return m.IsOfErlang() && !m.HasFixedHostname }
+func DependsOnHostname(m engine.WritableMount) bool {
+	return m.LooksLikeErlangData() && !m.HasFixedHostname
+}
 
 // findErlangNodeNames returns the Erlang node names under which data is stored in the given mounts on one node. It
 // mounts a volume on a file server only if it expects to find a name in that volume.
 func (r *Reach) findErlangNodeNames(
 	ctx context.Context, nodeName string, mounts []engine.WritableMount,
-) (list []engine.DataName, _ error) {
+) (list []engine.ErlangDataDirectory, _ error) {
 	h, err := r.Host(nodeName)
 	if err != nil {
 		return nil, err
 	}
 	err = r.OnEngine(ctx, nodeName, func(ctx context.Context, c *engine.Client) error {
-		node, volumes, err := c.NodeVolumes(ctx)
+		node, volumes, err := c.NodeAndVolumes(ctx)
 		search := func(byDirectory map[string][]engine.WritableMount) error {
-			found, err := h.ErlangNodes(ctx, slices.Sorted(maps.Keys(byDirectory)))
+			found, err := h.FindErlangNodeDirs(ctx, slices.Sorted(maps.Keys(byDirectory)))
 			for _, n := range found {
 				for _, m := range byDirectory[n.Directory] {
-					list = append(list, engine.DataName{
+					list = append(list, engine.ErlangDataDirectory{
 						Mount: m, Name: n.Name, ChangedAt: n.ChangedAt, NodeID: node.ID, NodeHostname: node.Hostname,
 					})
 				}
@@ -62,13 +64,13 @@ func (r *Reach) findErlangNodeNames(
 		}
 		local := map[string][]engine.WritableMount{}
 		for _, m := range mounts {
-			source := state.FillNode(m.Source, node.ID, node.Hostname)
+			source := state.ExpandNodeTemplate(m.Source, node.ID, node.Hostname)
 			if path.IsAbs(source) {
 				local[source] = append(local[source], m)
 			}
 			for _, v := range volumes {
 				switch dir := path.Join(v.Directory(), m.Subpath); {
-				case !state.SourceMatches(source, v.Name):
+				case !state.MountSourceMatches(source, v.Name):
 				case v.Directory() != "":
 					local[dir] = append(local[dir], m)
 				case DependsOnHostname(m):

@@ -65,7 +65,7 @@ func OfSwarm(ctx context.Context, c *engine.Client, s ports.Shape, f func(contex
 // that was asked for. Where none can and every host lets nobody in, the first says why:
 // no waiting mends that.
 func EachManager(ctx context.Context, s ports.Shape, f func(ports.Manager) error) error {
-	var refusals []words.OfNode
+	var refusals []words.NodeMessage
 	var closed error
 	waits := false
 	for _, m := range s.Through {
@@ -76,7 +76,7 @@ func EachManager(ctx context.Context, s ports.Shape, f func(ports.Manager) error
 		}
 		waits = waits || later
 		closed = cmp.Or(closed, err)
-		refusals = append(refusals, words.OfNode{Node: m.Name, Text: err.Error()})
+		refusals = append(refusals, words.NodeMessage{Node: m.Name, Text: err.Error()})
 	}
 	if closed != nil && !waits {
 		return closed
@@ -160,7 +160,7 @@ func SwarmDir(h state.Host) string {
 }
 
 // NoManager returns the error of a call that no manager has taken.
-func NoManager(refusals []words.OfNode) error {
+func NoManager(refusals []words.NodeMessage) error {
 	return fmt.Errorf("%w: %s", ports.ErrNoManager,
-		cmp.Or(strings.Join(words.Once(refusals), "; "), "no manager was found"))
+		cmp.Or(strings.Join(words.MergeNodeMessages(refusals), "; "), "no manager was found"))
 }

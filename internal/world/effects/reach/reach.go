@@ -27,7 +27,7 @@ type Reach struct {
 	Sources *source.Reader
 	Cache   repository.Cache
 	// volumeOptions holds the driver options of the volumes that were read. They may be secret, so they stay in memory.
-	volumeOptions parallel.Table[volumeKey, map[string]string]
+	volumeOptions parallel.SyncMap[volumeKey, map[string]string]
 }
 
 // New returns a Reach for the given options. It opens no connection.
@@ -102,7 +102,7 @@ func (r *Reach) OnEngineFor(
 	}
 	// The connection is made lazily, so that limit also covers an SSH login that hangs.
 	client, err := engine.New(func(ctx context.Context) (net.Conn, error) {
-		socket, err := h.EngineSocket(ctx, r.Nodes[node].Service)
+		socket, err := h.EngineSocket(ctx, r.Nodes[node].DockerUnit)
 		if err != nil {
 			return nil, err
 		}
@@ -179,48 +179,48 @@ func QueryEngineWithSwarmID[T any](
 	return swarmID, result, err
 }
 
-// Schedule holds the files, secrets and settings that are installed on a host for scheduled backups.
-type Schedule struct {
-	Config   map[string][]byte // the configuration's files, by their paths relative to its directory
-	Values   map[string][]byte // secret values, by the name of their variable or flag
-	Keep     []string          // the names of values that are unavailable on this machine, and stay unchanged on the host
-	SignKeys map[string][]byte // the private signing keys, by the repository's label
+// ScheduleInstallation holds the files, secrets and settings that are installed on a host for scheduled backups.
+type ScheduleInstallation struct {
+	ConfigFiles         map[string][]byte // the configuration's files, by their paths relative to its directory
+	SecretValues        map[string][]byte // secret values, by the name of their variable or flag
+	PreservedValueNames []string          // the names of values that are unavailable on this machine, and stay unchanged on the host
+	SignKeys            map[string][]byte // the private signing keys, by the repository's label
 
 	Protection *state.Protection // describes what the schedule's backup block protects
 
-	StoresIn     string        // the location of the repository in which scheduled runs make backups
-	Repositories []string      // the labels of all repositories to which scheduled runs write
-	Directories  []string      // the host's directories that scheduled runs read
-	Overview     string        // the path of the HTML overview that scheduled runs write on the host, or ""
-	Commands     bool          // whether the backup block has commands that run on the host
-	Drills       bool          // whether scheduled runs perform restore drills of applications
-	DataTime     time.Duration // the time allowed for backing up data and for copying to other repositories
-	Incremental  bool          // whether the backups are incremental, which requires restic
+	PrimaryRepository string        // the location of the repository in which scheduled runs make backups
+	Repositories      []string      // the labels of all repositories to which scheduled runs write
+	Directories       []string      // the host's directories that scheduled runs read
+	HTMLOverviewPath  string        // the path of the HTML overview that scheduled runs write on the host, or ""
+	HasHostCommands   bool          // whether the backup block has commands that run on the host
+	RunsDrills        bool          // whether scheduled runs perform restore drills of applications
+	DataTimeLimit     time.Duration // the time allowed for backing up data and for copying to other repositories
+	Incremental       bool          // whether the backups are incremental, which requires restic
 
-	Logins    []string // the nodes to which scheduled runs log in
-	Unreached []string // further nodes to which they log in, but which this machine can't reach now
-	Servers   []string // the labels of the SFTP repositories whose servers must accept the schedule's key
+	LoginNodes            []string // the nodes to which scheduled runs log in
+	UnreachableLoginNodes []string // further nodes to which they log in, but which this machine can't reach now
+	SFTPRepositories      []string // the labels of the SFTP repositories whose servers must accept the schedule's key
 }
 
-// NewSwarm holds the swarm settings that can only be set by "docker swarm init". Zero values select the engine's
+// SwarmInitOptions holds the swarm settings that can only be set by "docker swarm init". Zero values select the engine's
 // defaults.
-type NewSwarm struct {
+type SwarmInitOptions struct {
 	DataPathPort, SubnetSize uint32
 	DefaultAddrPool          []string
 }
 
 // Node holds the parts of a node's configuration that the effects need.
 type Node struct {
-	Address string
-	Manager bool
-	Service string        // the systemd unit of the node's Docker engine, or "" to detect it on the host
-	DownMax time.Duration // how long Docker may stay stopped for a backup before the host restarts it
+	Address     string
+	Manager     bool
+	DockerUnit  string        // the systemd unit of the node's Docker engine, or "" to detect it on the host
+	MaxDowntime time.Duration // how long Docker may stay stopped for a backup before the host restarts it
 	// Replaces lists the names of the former nodes that this node has replaced.
 	Replaces []string
 }
 
-// File is one of requeen's configuration files, to be stored in a backup.
-type File struct {
+// ConfigFile is one of requeen's configuration files, to be stored in a backup.
+type ConfigFile struct {
 	Name  string // the path relative to the configuration's directory, with slashes
 	Bytes []byte
 }
@@ -230,27 +230,27 @@ type Options struct {
 	Pool         host.Machines
 	Nodes        map[string]Node               // by the node's name
 	Repositories map[string]repository.Options // by the repository's name
-	Manifests    *repository.Manifests         // caches the manifests that the run has read; may be nil
+	Manifests    *repository.ManifestCache     // caches the manifests that the run has read; may be nil
 	Salvage      *repository.Salvage           // lets reads get past damage in a backup; may be nil
-	// Direct is true for each repository, by name, that hosts access directly in all incremental backup blocks that use
+	// HostsAccessDirectly is true for each repository, by name, that hosts access directly in all incremental backup blocks that use
 	// it.
-	Direct map[string]bool
-	// ConfiguredKey returns the swarm's unlock key from the configuration, and false if none is configured.
-	ConfiguredKey func() (key string, ok bool)
-	// Escrow is true for each backup block, by label, whose backups include the swarm's unlock key. The label "" stands
+	HostsAccessDirectly map[string]bool
+	// ConfiguredUnlockKey returns the swarm's unlock key from the configuration, and false if none is configured.
+	ConfiguredUnlockKey func() (key string, ok bool)
+	// StoresUnlockKey is true for each backup block, by label, whose backups include the swarm's unlock key. The label "" stands
 	// for safety copies.
-	Escrow map[string]bool
+	StoresUnlockKey map[string]bool
 	// ListenAddr and DataPathAddr are the configured addresses for a host that joins the swarm. With "" the host keeps
 	// its former value, or gets the engine's default.
 	ListenAddr   string
 	DataPathAddr string
-	NewSwarm     NewSwarm
-	Files        []File
-	// WithheldKey is the placeholder that replaces the unlock key in the Files that a schedule has installed. A backup
+	NewSwarm     SwarmInitOptions
+	ConfigFiles  []ConfigFile
+	// UnlockKeyPlaceholder is the placeholder that replaces the unlock key in the Files that a schedule has installed. A backup
 	// puts the real key back, so that it holds the files as the user wrote them.
-	WithheldKey string
+	UnlockKeyPlaceholder string
 	// Schedule returns what must be installed on a host for the schedule of the backup block with the given label.
-	Schedule func(backup string) (Schedule, error)
+	Schedule func(backup string) (ScheduleInstallation, error)
 	// QuietLock is the setting quiet_lock, which makes the cluster lock write its heartbeat less often.
 	QuietLock bool
 	// ScheduledOn is the configured name of the node whose schedule started this run, or "" if the run is not a
@@ -259,12 +259,12 @@ type Options struct {
 	Now         func() time.Time
 	// MaxAges holds the max_age setting of each backup block, by the block's label.
 	MaxAges map[string]time.Duration
-	// OnStored is called with each backup that was made in a repository, or copied into one. It may be nil.
-	OnStored func(repository string, b *state.Backup)
+	// OnBackupStored is called with each backup that was made in a repository, or copied into one. It may be nil.
+	OnBackupStored func(repository string, b *state.Backup)
 	// OnHostname is called for each service or container whose data depends on its hostname. It may be called
 	// concurrently, and more than once for the same one. It may be nil.
-	OnHostname func(engine.KeptHostname)
-	// Isolated is set if Pool connects to a drill's sandbox. All definitions and volumes are then stripped of whatever
+	OnHostname func(engine.DataHostnameNotice)
+	// InDrillSandbox is set if Pool connects to a drill's sandbox. All definitions and volumes are then stripped of whatever
 	// could affect production.
-	Isolated bool
+	InDrillSandbox bool
 }

@@ -48,7 +48,7 @@ func (r *Reach) OpenRepositoryWith(
 		return nil, fmt.Errorf("repository %q is not declared", name)
 	}
 	o.Patient = true
-	o.HostPasswords = r.HostPasswords
+	o.HostPasswords = r.ResticPasswordsOnHost
 	set(&o)
 	return repository.Open(ctx, o)
 }
@@ -69,9 +69,9 @@ func PutFilesAsArchive(
 // passwordFetchTimeout is the timeout for fetching the restic passwords from a host, including the SSH login.
 const passwordFetchTimeout = 30 * time.Second
 
-// HostPasswords returns the restic passwords that a node's host keeps under names that begin with prefix. It returns
+// ResticPasswordsOnHost returns the restic passwords that a node's host keeps under names that begin with prefix. It returns
 // nil if the host does not respond.
-func (r *Reach) HostPasswords(ctx context.Context, node, prefix string) []string {
+func (r *Reach) ResticPasswordsOnHost(ctx context.Context, node, prefix string) []string {
 	if r.Pool == nil {
 		return nil
 	}

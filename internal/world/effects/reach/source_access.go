@@ -24,7 +24,7 @@ func RunReadHelper(stateDir string, stdin io.Reader, stdout, stderr io.Writer) i
 	return source.RunReadHelper(newLocalSourceAccess, stateDir, stdin, stdout, stderr)
 }
 
-func newLocalSourceAccess(pool *host.Pool) source.Doors {
+func newLocalSourceAccess(pool *host.Pool) source.ClusterAccess {
 	return sourceAccess{New(Options{Pool: pool, Now: time.Now})}
 }
 
@@ -33,7 +33,7 @@ type sourceAccess struct{ r *Reach }
 
 func (d sourceAccess) Host(node string) (host.Machine, error) { return d.r.Host(node) }
 
-func (d sourceAccess) Predecessors(node string) []string { return d.r.Nodes[node].Replaces }
+func (d sourceAccess) ReplacedNodeNames(node string) []string { return d.r.Nodes[node].Replaces }
 
 func (d sourceAccess) Now() time.Time { return d.r.Now() }
 
@@ -42,10 +42,10 @@ func (d sourceAccess) EngineSocket(ctx context.Context, node string) (string, er
 	if err != nil {
 		return "", err
 	}
-	return h.EngineSocket(ctx, d.r.Nodes[node].Service)
+	return h.EngineSocket(ctx, d.r.Nodes[node].DockerUnit)
 }
 
-func (d sourceAccess) OnEngine(
+func (d sourceAccess) WithEngineClient(
 	ctx context.Context, node string, limit time.Duration, f func(context.Context, *engine.Client) error,
 ) error {
 	return d.r.OnEngineFor(ctx, node, limit, f)
@@ -61,12 +61,12 @@ func (d sourceAccess) Volume(ctx context.Context, node, name string) (state.Volu
 	return d.r.InspectVolume(ctx, node, name)
 }
 
-func (d sourceAccess) InVolume(
+func (d sourceAccess) WithMountedVolume(
 	ctx context.Context, node string, v state.Volume, use func(string, host.MountedVolume) error,
 ) error {
 	return d.r.WithMountedVolume(ctx, node, v, func(p DataLocation) error { return use(p.Path, p.Mounted) })
 }
 
-func (d sourceAccess) WithholdOptions(node string, v state.Volume) map[string]string {
+func (d sourceAccess) RedactedVolumeOptions(node string, v state.Volume) map[string]string {
 	return d.r.redactVolumeOptions(node, v)
 }

@@ -32,14 +32,14 @@ func (r *Reach) WithMountedVolume(ctx context.Context, node string, v state.Volu
 	if err != nil {
 		return err
 	}
-	cat, err := h.Program(ctx, "cat")
+	cat, err := h.ProgramWithLibraries(ctx, "cat")
 	if err != nil {
 		return err
 	}
 	var useErr error // kept apart from err, because it already names the node
 	err = r.OnEngineFor(ssh.Lasting(ctx), node, volumeMountTimeout, func(ctx context.Context, c *engine.Client) error {
-		return c.HoldVolume(ctx, v, cat, func(held engine.HeldVolume) error {
-			mounted := host.MountedVolume{Name: v.Name, Witness: held.Witness}
+		return c.WithVolumeMounted(ctx, v, cat, func(held engine.MountedVolume) error {
+			mounted := host.MountedVolume{Name: v.Name, Witness: held.PathViaContainerRoot}
 			useErr = use(DataLocation{Path: held.Directory, Mounted: mounted})
 			return nil
 		})

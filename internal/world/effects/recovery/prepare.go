@@ -325,7 +325,7 @@ func (room *Effects) keepSurvivor(op ports.Operation, private *privatedir.Direct
 // survivorRead gives what keepSurvivor left, once, and the swarm directory there; nil where this
 // process has read nothing of the host yet.
 func (room *Effects) survivorRead(op ports.Operation) (private *privatedir.Directory, source string, err error) {
-	s := room.survivors.Take(op.ID + " " + op.Node)
+	s := room.survivors.LoadAndDelete(op.ID + " " + op.Node)
 	if s.private == nil {
 		return nil, "", nil
 	}

@@ -33,9 +33,9 @@ type Effects struct {
 	Backups  *backup.Effects
 
 	// prepared is the inventory of each prepared directory, by the recovery's ID.
-	prepared parallel.Table[string, state.Inventory]
+	prepared parallel.SyncMap[string, state.Inventory]
 	// survivors are the copies of held hosts, by the recovery's ID and the node.
-	survivors parallel.Table[string, survivor]
+	survivors parallel.SyncMap[string, survivor]
 }
 
 // ReadyRecovery finds the unlock key where one will be needed, and tries the place
@@ -56,7 +56,7 @@ func (room *Effects) ReadyRecovery(ctx context.Context, op ports.Operation) erro
 	if !op.Autolock || op.Backup != "" {
 		return nil // a backup is opened before any host is touched
 	}
-	if _, ok := room.Reach.ConfiguredKey(); !ok {
+	if _, ok := room.Reach.ConfiguredUnlockKey(); !ok {
 		return keyring.NoUnlockKey(op.Node, nil)
 	}
 	return nil
@@ -100,7 +100,7 @@ func (room *Effects) Lift(ctx context.Context, op ports.Operation) error {
 
 // sideBySide runs f for every operation at once.
 func sideBySide(ops []ports.Operation, f func(ports.Operation) error) error {
-	return errors.Join(parallel.Map(ops, parallel.All, func(op ports.Operation) error {
+	return errors.Join(parallel.Map(ops, parallel.Unlimited, func(op ports.Operation) error {
 		if err := f(op); err != nil {
 			return reach.PrefixErrorWithNode(op.Node, err)
 		}
@@ -255,7 +255,7 @@ func (room *Effects) Answering(ctx context.Context, ops []ports.Operation) []por
 		if err != nil {
 			return nil, err
 		}
-		answers, err := h.DialAll(ctx, op.Unfenced)
+		answers, err := h.DialTCPAll(ctx, op.Unfenced)
 		open := lists.Filter(op.Unfenced, func(addr string) bool { return answers[addr] == ssh.TCPOpen })
 		return open, err
 	})

@@ -21,7 +21,7 @@ import (
 // PullAhead pulls an image by its digest onto a node ahead of a move's cut-over, unless the node has the image.
 func (e *Effects) PullAhead(ctx context.Context, node, digest string) error {
 	return e.Reach.OnEngineFor(ctx, node, time.Hour, func(ctx context.Context, c *engine.Client) error {
-		return c.PullMissing(ctx, digest, "")
+		return c.PullImageIfMissing(ctx, digest, "")
 	})
 }
 
@@ -29,15 +29,15 @@ func (e *Effects) PullAhead(ctx context.Context, node, digest string) error {
 // The key derives from the volume's name or the directory's path.
 func advanceCopyKey(d ports.DataRestore) string {
 	if d.Kind == state.DataVolume {
-		return state.CopyKey(d.Kind, d.Volume)
+		return state.MovePrecopyKey(d.Kind, d.Volume)
 	}
-	return state.CopyKey(d.Kind, d.Path)
+	return state.MovePrecopyKey(d.Kind, d.Path)
 }
 
 // advanceCopy is a copy of a source that a move keeps on a target node ahead of its cut-over, together with the backup
 // that the copy is being updated to.
 type advanceCopy struct {
-	host.CopyUpdate
+	host.MoveCopyUpdate
 	backupID string
 	source   state.BackupData
 }
@@ -61,15 +61,15 @@ func (u *advanceCopyUpdater) addIfCopyable(d ports.DataRestore, r host.DataResto
 	}
 	r.File, r.Bytes = held.File, held.SizeOnDisk()
 	u.copies = append(u.copies, &advanceCopy{
-		CopyUpdate: host.CopyUpdate{Copy: r.CopyOrder(advanceCopyKey(d))}, backupID: d.Backup, source: held,
+		MoveCopyUpdate: host.MoveCopyUpdate{MoveCopy: r.MoveCopyRequest(advanceCopyKey(d))}, backupID: d.Backup, source: held,
 	})
 }
 
 // updateCopies transfers the changes to all copies. The caller sets isLast if a restore takes the copies over directly
 // afterwards.
 func (u *advanceCopyUpdater) updateCopies(ctx context.Context, isLast bool) error {
-	var updates []*host.CopyUpdate
-	for _, some := range words.Alike(u.copies, func(c *advanceCopy) string { return c.backupID + "/" + c.source.Object }) {
+	var updates []*host.MoveCopyUpdate
+	for _, some := range words.GroupBy(u.copies, func(c *advanceCopy) string { return c.backupID + "/" + c.source.Object }) {
 		sources := lists.Map(some, func(c *advanceCopy) state.BackupData { return c.source })
 		trees, versions, err := u.repo.Trees(ctx, some[0].backupID, sources)
 		if err != nil {
@@ -78,11 +78,11 @@ func (u *advanceCopyUpdater) updateCopies(ctx context.Context, isLast bool) erro
 		for i, c := range some {
 			c.Source, c.Wanted = trees[i], versions[i]
 			if c.Wanted != nil {
-				updates = append(updates, &c.CopyUpdate)
+				updates = append(updates, &c.MoveCopyUpdate)
 			}
 		}
 	}
-	return u.host.UpdateCopies(ctx, u.guard, updates, isLast, func(bytes, total int64) {
+	return u.host.UpdateMoveCopies(ctx, u.guard, updates, isLast, func(bytes, total int64) {
 		u.progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: bytes, Total: total})
 	})
 }
@@ -107,12 +107,12 @@ func (e *Effects) CopyAhead(
 	if err := e.addSourcesWithTargets(ctx, u, list); err != nil {
 		return out, err
 	}
-	keys, err := u.host.CopyKeys(ctx, u.guard.Cluster)
+	keys, err := u.host.ListMoveCopyKeys(ctx, u.guard.Cluster)
 	if err == nil && len(keys) > 0 {
-		err = u.host.KeepCopies(ctx, u.guard, lists.Map(u.copies, func(c *advanceCopy) string { return c.Key }))
+		err = u.host.RemoveMoveCopiesExcept(ctx, u.guard, lists.Map(u.copies, func(c *advanceCopy) string { return c.Key }))
 	}
 	if err == nil && len(u.copies) > 0 {
-		if _, err = u.host.Restic(ctx); err == nil { // the cut-over needs restic for sources without a copy
+		if _, err = u.host.EnsureRestic(ctx); err == nil { // the cut-over needs restic for sources without a copy
 			err = u.updateCopies(ctx, false)
 		}
 	}
@@ -173,9 +173,9 @@ func (e *Effects) DropAhead(ctx context.Context, d ports.DataRestore) error {
 	if err != nil {
 		return err
 	}
-	keys, err := h.CopyKeys(ctx, d.Cluster)
+	keys, err := h.ListMoveCopyKeys(ctx, d.Cluster)
 	if err == nil && len(keys) > 0 {
-		err = h.KeepCopies(ctx, hostGuard(d), nil)
+		err = h.RemoveMoveCopiesExcept(ctx, hostGuard(d), nil)
 	}
 	return err
 }
@@ -188,7 +188,7 @@ func (e *Effects) listAdvanceCopyKeys(ctx context.Context, d ports.DataRestore) 
 	if hasNone || err != nil || d.Host.MachineID == "" {
 		return nil
 	}
-	keys, err := h.CopyKeys(ctx, d.Cluster)
+	keys, err := h.ListMoveCopyKeys(ctx, d.Cluster)
 	if err == nil && len(keys) == 0 {
 		e.withoutCopies.Store(d.Node, true)
 	}
@@ -204,7 +204,7 @@ func (e *Effects) stageFromAdvanceCopies(
 ) []string {
 	keys := e.listAdvanceCopyKeys(ctx, list[0])
 	u := &advanceCopyUpdater{guard: hostGuard(list[0]), repo: repo, progress: progress}
-	var useless []host.Copy
+	var useless []host.MoveCopy
 	for i, d := range list {
 		if !slices.Contains(keys, advanceCopyKey(d)) || restores[i].Place == "" {
 			continue
@@ -213,7 +213,7 @@ func (e *Effects) stageFromAdvanceCopies(
 		if err == nil && contents.IsFileSnapshot(stored) {
 			u.addIfCopyable(d, restores[i], held)
 		} else if err == nil { // the source is stored as a stream, so the copy's files are not from one moment
-			useless = append(useless, host.Copy{Key: advanceCopyKey(d)})
+			useless = append(useless, host.MoveCopy{Key: advanceCopyKey(d)})
 		}
 	}
 	if len(u.copies)+len(useless) == 0 {
@@ -221,7 +221,7 @@ func (e *Effects) stageFromAdvanceCopies(
 	}
 	u.host, _ = e.Reach.Host(list[0].Node) // cannot fail, because the host has listed the keys
 	_ = u.updateCopies(ctx, true)
-	updated := lists.Map(u.copies, func(c *advanceCopy) host.Copy { return c.Copy })
-	adopted, _ := u.host.AdoptCopies(ctx, u.guard, append(useless, updated...))
+	updated := lists.Map(u.copies, func(c *advanceCopy) host.MoveCopy { return c.MoveCopy })
+	adopted, _ := u.host.AdoptMoveCopies(ctx, u.guard, append(useless, updated...))
 	return adopted
 }

@@ -63,7 +63,7 @@ func (e *Effects) ExcludedFileIn(ctx context.Context, a Aside, patterns []string
 		return "", err
 	}
 	err = e.Reach.WithRestoreTargetMounted(ctx, h, a.Node, a.Restore, func(host.MountedVolume) (err error) {
-		file, err = h.ExcludedFileIn(ctx, a.Path, a.Place, patterns)
+		file, err = h.FindExcludedFile(ctx, a.Path, a.Place, patterns)
 		return err
 	})
 	return file, err
@@ -104,9 +104,9 @@ func (e *Effects) SetAside(ctx context.Context, at ports.Shape, id, source strin
 	d.Kind, d.Name, _ = strings.Cut(source, ".")
 	switch d.Kind {
 	case state.DataVolume:
-		d.Volume = state.SourceSubject(d.Name)
+		d.Volume = state.SourceVolumeOrPath(d.Name)
 	case state.DataDirectory:
-		d.Path = state.SourceSubject(d.Name)
+		d.Path = state.SourceVolumeOrPath(d.Name)
 	default:
 		return nil, fmt.Errorf("%s is neither a volume nor a directory", source)
 	}
@@ -115,7 +115,7 @@ func (e *Effects) SetAside(ctx context.Context, at ports.Shape, id, source strin
 		return nil, err
 	}
 	recorded := d
-	_, recorded.Name, _ = strings.Cut(state.LeftBehindSource(source), ".")
+	_, recorded.Name, _ = strings.Cut(state.SetAsideSourceID(source), ".")
 	err = e.inExistingPlace(ctx, h, d, func(place reach.DataLocation) error {
 		if why := whyNotOwnCopy(d, place); why != "" {
 			return fmt.Errorf("%s: %s is not set aside, because %s", at.Node, source, why)
@@ -144,7 +144,7 @@ func whyNotOwnCopy(d ports.DataRestore, place reach.DataLocation) string {
 	switch {
 	case v.Shared || p.Server != "":
 		return "it is on a file server that other hosts also use"
-	case isHostPath && (!applications.IsData(dir, root) || state.Within(root, dir)):
+	case isHostPath && (!applications.IsDataPath(dir, root) || state.IsPathWithin(root, dir)):
 		return "it belongs to the host or its engine"
 	}
 	return ""
@@ -163,13 +163,13 @@ func (e *Effects) setLogsAside(ctx context.Context, d ports.DataRestore, held st
 		return nil
 	}
 	isRestored := func(source string) bool { // an excluded file stays, and needs its log
-		return state.Within(source, d.Path) && (source == d.Path || !host.IsExcluded(strings.TrimPrefix(source, d.Path+"/"), held.Exclude))
+		return state.IsPathWithin(source, d.Path) && (source == d.Path || !host.IsExcluded(strings.TrimPrefix(source, d.Path+"/"), held.Exclude))
 	}
 	return e.Reach.OnEngineFor(ctx, d.Node, scaling.ContainersTimeout, func(ctx context.Context, c *engine.Client) error {
-		logs, err := c.FileLogs(ctx, isRestored, database.SQLiteLogs...)
+		logs, err := c.FindContainerLayerLogs(ctx, isRestored, database.SQLiteLogSuffixes...)
 		for _, log := range logs {
-			if err == nil && !log.IsUp {
-				err = c.SetLogAside(ctx, log, ".requeen-"+d.RestoreID)
+			if err == nil && !log.IsContainerRunning {
+				err = c.CopyAndTruncateLog(ctx, log, ".requeen-"+d.RestoreID)
 			}
 		}
 		return err

@@ -26,7 +26,7 @@ func (e *Effects) ReadyContainers(ctx context.Context, r ports.ContainerRestore)
 	timeout := scaling.ContainersTimeout
 	return problems, e.Reach.OnEngineFor(ctx, r.Node, timeout, func(ctx context.Context, c *engine.Client) error {
 		for i, one := range list {
-			err := c.StageContainer(ctx, one, r.List[i].LoadsImage)
+			err := c.PrepareNetworksAndImage(ctx, one, r.List[i].LoadsImage)
 			if reach.IsEngineUnresponsive(err) || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
@@ -48,12 +48,12 @@ func (e *Effects) MakeContainers(ctx context.Context, r ports.ContainerRestore) 
 	made := make([]ports.ContainerMade, len(list))
 	return made, e.Scaling.OnEngineAfterGuardCheck(ctx, r.Shape, func(ctx context.Context, c *engine.Client) error {
 		c.Hostnames = e.Reach.HostnameSearchOn(r.Node)
-		if err := c.NameRecreations(ctx, list); err != nil {
+		if err := c.MatchRecreationHostnamesToData(ctx, list); err != nil {
 			return err
 		}
 		var starting []engine.Recreation
 		for _, i := range scaling.DependencyOrder(list) {
-			aside, err := c.Recreate(ctx, list[i])
+			aside, err := c.RecreateContainer(ctx, list[i])
 			if reach.IsEngineUnresponsive(err) || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
@@ -81,7 +81,7 @@ func (e *Effects) readContainerDefinitions(ctx context.Context, r ports.Containe
 	}
 	defer func() { _ = repo.Close() }()
 	list := make([]engine.Recreation, len(r.List))
-	for _, some := range words.Alike(r.List, func(c ports.ContainerWork) string { return c.Backup }) {
+	for _, some := range words.GroupBy(r.List, func(c ports.ContainerWork) string { return c.Backup }) {
 		b, err := repo.Get(ctx, some[0].Backup)
 		if err != nil {
 			return nil, err
@@ -94,9 +94,9 @@ func (e *Effects) readContainerDefinitions(ctx context.Context, r ports.Containe
 		if err != nil {
 			return nil, err
 		}
-		if e.Reach.Isolated {
+		if e.Reach.InDrillSandbox {
 			for id, d := range definitions {
-				definitions[id], _ = d.Isolated()
+				definitions[id], _ = d.IsolateForDrill()
 			}
 		}
 		for i, c := range r.List {
@@ -109,7 +109,7 @@ func (e *Effects) readContainerDefinitions(ctx context.Context, r ports.Containe
 				node := lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == held.Node })
 				list[i] = engine.Recreation{
 					Definition: definitions[c.Source], Name: c.Name, Image: held.Image, RestoreID: r.RestoreID,
-					Volumes: c.Volumes, NodeNetworks: engine.NetworksOf(definitions, held.Node),
+					Volumes: c.Volumes, NodeNetworks: engine.LocalNetworksOfNode(definitions, held.Node),
 					Login: h.RegistryLogin, NodeHostname: node.Hostname,
 				}
 			}

@@ -20,21 +20,21 @@ import (
 // still starting. It is shorter than the time for which a run retries.
 const databaseStartupPeriod = 150 * time.Second
 
-func dumpRestoreRecord(h host.Machine, d ports.DataRestore) host.DumpRecord {
+func dumpRestoreRecord(h host.Machine, d ports.DataRestore) host.DumpRestoreRecord {
 	guard := host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}
-	return h.DumpRecord(guard, dataRestoreID(d), state.FileName(d.Name))
+	return h.DumpRestoreRecord(guard, dataRestoreID(d), state.SafeFileName(d.Name))
 }
 
 // restoreDump saves a dump of a database's current data on the host, and then loads the backup's dump into the
 // database. It returns a *ports.StartingError if the server may still be starting, so that the caller retries.
 func (e *Effects) restoreDump(
-	ctx context.Context, d ports.DataRestore, record host.DumpRecord, bytes int64,
+	ctx context.Context, d ports.DataRestore, record host.DumpRestoreRecord, bytes int64,
 	open func(context.Context) (io.ReadCloser, error),
 ) (ports.DataRestored, error) {
 	out := ports.DataRestored{Place: d.Dump.Service, Bytes: bytes}
 	was, err := record.Progress(ctx)
 	out.Before = was.Phase == state.RestoreDone
-	out.Asides = was.Asides
+	out.Asides = was.FormerDataDumps
 	if err != nil || out.Before {
 		return out, err
 	}
@@ -56,7 +56,7 @@ func (e *Effects) restoreDump(
 	switch {
 	case setsAside:
 		err = e.Reach.Sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error {
-			return record.Save(ctx, dump, bytes)
+			return record.SaveCurrentData(ctx, dump, bytes)
 		})
 		isSaved = err == nil
 		if !isSaved && !d.Gone {
@@ -78,7 +78,7 @@ func (e *Effects) restoreDump(
 	}
 	defer func() { _ = archive.Close() }()
 	if err = d.Replacing(); err == nil {
-		err = record.Replace(ctx, isSaved)
+		err = record.MarkReplacing(ctx, isSaved)
 	}
 	if err != nil {
 		return out, err
@@ -86,20 +86,20 @@ func (e *Effects) restoreDump(
 	dump, sent := io.Pipe()
 	read := make(chan error, 1)
 	go func() {
-		err := source.JoinPieces(sent, archive)
+		err := source.ExtractDump(sent, archive)
 		_ = sent.CloseWithError(err)
 		read <- err
 	}()
-	_, restoreErr := e.Reach.Sources.InService(ctx, d.RunsOn, d.Dump.Service,
-		engine.Exec{Args: source.RestoreCommand(d.Dump), Stdin: dump})
+	_, restoreErr := e.Reach.Sources.ExecInService(ctx, d.RunsOn, d.Dump.Service,
+		engine.ExecRequest{Args: source.RestoreCommand(d.Dump), Stdin: dump})
 	_ = dump.Close()
 	if err := <-read; err != nil && !errors.Is(err, io.ErrClosedPipe) {
 		return out, err
 	} else if err = cmp.Or(restoreErr, err); err != nil {
 		return failed(err)
 	}
-	done, err := record.Finish(ctx)
-	out.Asides = done.Asides
+	done, err := record.MarkFinished(ctx)
+	out.Asides = done.FormerDataDumps
 	if err != nil || d.RunsOn == d.Node {
 		return out, err
 	}
@@ -107,7 +107,7 @@ func (e *Effects) restoreDump(
 	record.Guard.MachineID = d.RunsOnMachine
 	server, err := e.Reach.Host(d.RunsOn)
 	if err == nil {
-		_, err = server.DumpRecord(record.Guard, record.ID, record.Name).Finish(ctx)
+		_, err = server.DumpRestoreRecord(record.Guard, record.ID, record.Name).MarkFinished(ctx)
 	}
 	return out, err
 }

@@ -25,7 +25,7 @@ import (
 func (e *Effects) RestoreFiles(
 	ctx context.Context, d ports.DataRestore, paths []string, bytes int64, progress func(ports.StoreProgress),
 ) (out ports.FilesRestored, err error) {
-	if len(d.Routes) > 0 && e.Reach.Isolated { // a drill has no proxy
+	if len(d.Routes) > 0 && e.Reach.InDrillSandbox { // a drill has no proxy
 		return out, nil
 	}
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
@@ -45,7 +45,9 @@ func (e *Effects) RestoreFiles(
 	if err != nil {
 		return out, err
 	}
-	write := func(to io.Writer) error { return repo.CopyChosen(ctx, d.Backup, held, archive.NewChoice(paths), to) }
+	write := func(to io.Writer) error {
+		return repo.WriteSelectedFiles(ctx, d.Backup, held, archive.NewSelection(paths), to)
+	}
 	if len(d.Routes) > 0 {
 		merged, err := mergeTraefikMiddlewares(ctx, h, d.Routes, write)
 		if err != nil || merged == nil {
@@ -60,8 +62,8 @@ func (e *Effects) RestoreFiles(
 			return err
 		}
 		done, err := h.RestoreFiles(ctx, host.FilesRestore{
-			Guard: hostGuard(d), ID: dataRestoreID(d) + fileRestoreIDSuffix, Place: place.Path, Mounted: place.Mounted,
-			Paths: paths, Bytes: bytes, Replacing: d.Replacing, Write: write,
+			Guard: hostGuard(d), ID: dataRestoreID(d) + fileRestoreIDSuffix, TargetDir: place.Path, Mounted: place.Mounted,
+			Paths: paths, Bytes: bytes, BeforeReplace: d.Replacing, WriteArchive: write,
 		})
 		out = ports.FilesRestored{
 			Added: done.Added, Replaced: done.Replaced, Unchanged: done.Unchanged, Asides: done.Asides,
@@ -115,7 +117,7 @@ func mergeTraefikMiddlewares(
 		return nil, nil
 	}
 	var old, merged bytes.Buffer
-	if err := writeOld(&old); errors.As(err, new(*archive.MissingError)) {
+	if err := writeOld(&old); errors.As(err, new(*archive.MissingPathsError)) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -130,7 +132,7 @@ func mergeTraefikMiddlewares(
 		}
 		content, err := io.ReadAll(in)
 		if err == nil && header.Typeflag == tar.TypeReg {
-			if content, err = traefik.WithMiddlewares(current, content, names); bytes.Equal(content, current) {
+			if content, err = traefik.MergeMiddlewares(current, content, names); bytes.Equal(content, current) {
 				return nil, err
 			}
 		}

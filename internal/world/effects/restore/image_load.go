@@ -114,7 +114,7 @@ func (e *Effects) streamImage(
 	if sendsAll {
 		clear(layers.sentLayers)
 	}
-	err = e.Reach.Sources.MovesImage(ctx, l.Node, layers.progressCounter.Load, func(ctx context.Context, c *engine.Client) error {
+	err = e.Reach.Sources.RunImageTransfer(ctx, l.Node, layers.progressCounter.Load, func(ctx context.Context, c *engine.Client) error {
 		load := func(archive io.Reader) (string, error) {
 			return c.LoadImage(ctx, &wait.Reader{R: archive, Report: func(n int64) {
 				layers.progressCounter.Add(1)
@@ -163,7 +163,7 @@ func loadAndDrainArchive(archive io.Reader, load func(io.Reader) (string, error)
 
 // imageTagger is the part of an engine client that looks up and tags images.
 type imageTagger interface {
-	Image(ctx context.Context, reference string) (engine.Image, error)
+	InspectImage(ctx context.Context, reference string) (engine.Image, error)
 	TagImage(ctx context.Context, id, tag string) error
 }
 
@@ -179,7 +179,7 @@ type tagAssignment struct {
 const maxTagLength = 128
 
 func newTagAssignment(l ports.ImageLoad, image state.BackupImage) tagAssignment {
-	t := tagAssignment{image: image, tag: cmp.Or(l.Tag, state.LocalTag(image.Reference)), replace: l.Replace}
+	t := tagAssignment{image: image, tag: cmp.Or(l.Tag, state.LoadedImageTag(image.Reference)), replace: l.Replace}
 	suffix := "-before-" + l.RestoreID
 	maxLength := len(state.ImageRepository(t.tag)) + len(":") + maxTagLength - len(suffix)
 	t.replacedImageTag = t.tag[:min(len(t.tag), maxLength)] + suffix
@@ -192,7 +192,7 @@ func (t tagAssignment) tagIfAlreadyOnNode(ctx context.Context, c imageTagger, id
 	if out, err = t.checkAlreadyPresent(ctx, c); err != nil || out.Present {
 		return out, err
 	}
-	staged, err := c.Image(ctx, id)
+	staged, err := c.InspectImage(ctx, id)
 	out.ID = staged.ID
 	if err == nil && out.ID != "" {
 		out.Aside, err = t.applyTag(ctx, c, out.ID)
@@ -204,8 +204,8 @@ func (t tagAssignment) tagIfAlreadyOnNode(ctx context.Context, c imageTagger, id
 // the node. An image that is found by a pinned digest also gets the tag, because its service may be switched to that
 // tag for the sake of other nodes.
 func (t tagAssignment) checkAlreadyPresent(ctx context.Context, c imageTagger) (out ports.ImageLoaded, err error) {
-	if state.IsPinned(t.image.Reference) {
-		pinned, err := c.Image(ctx, t.image.Reference)
+	if state.IsPinnedImage(t.image.Reference) {
+		pinned, err := c.InspectImage(ctx, t.image.Reference)
 		if err != nil {
 			return out, err
 		}
@@ -215,7 +215,7 @@ func (t tagAssignment) checkAlreadyPresent(ctx context.Context, c imageTagger) (
 			return out, err
 		}
 	}
-	tagged, err := c.Image(ctx, t.tag)
+	tagged, err := c.InspectImage(ctx, t.tag)
 	if err != nil || tagged.ID == "" {
 		return out, err
 	}
@@ -230,7 +230,7 @@ func (t tagAssignment) checkAlreadyPresent(ctx context.Context, c imageTagger) (
 // applyTag puts the tag on the image with the given ID. If another image has the tag, that image keeps it, unless
 // t.replace is set. It returns the new tag of the replaced image, or "".
 func (t tagAssignment) applyTag(ctx context.Context, c imageTagger, id string) (aside string, err error) {
-	tagged, err := c.Image(ctx, t.tag)
+	tagged, err := c.InspectImage(ctx, t.tag)
 	switch {
 	case err != nil:
 	case tagged.ID == "":
@@ -252,7 +252,7 @@ func (t tagAssignment) findReplacedImageTag(ctx context.Context, c imageTagger) 
 	if !t.replace {
 		return "", nil
 	}
-	former, err := c.Image(ctx, t.replacedImageTag)
+	former, err := c.InspectImage(ctx, t.replacedImageTag)
 	if err != nil || former.ID == "" {
 		return "", err
 	}
@@ -262,7 +262,7 @@ func (t tagAssignment) findReplacedImageTag(ctx context.Context, c imageTagger) 
 // SendHelper uploads requeen's helper program to a node's host, unless the host already has it.
 func (e *Effects) SendHelper(ctx context.Context, node string) error {
 	return e.Reach.OnHost(node, func(h host.Machine) error {
-		h.SeparateBulk() // keeps the upload from delaying the recovery's steps, which run meanwhile
+		h.UseSeparateBulkConnections() // keeps the upload from delaying the recovery's steps, which run meanwhile
 		_, err := h.EnsureHelper(ctx)
 		return err
 	})
@@ -366,5 +366,5 @@ func (e *Effects) transferImages(
 // keepsImageID reports whether an image will have the same ID on a host as in the backup, which requires the same kind
 // of image store. After a power failure, incompletely written images are found by that ID.
 func keepsImageID(image state.BackupImage, on state.Host) bool {
-	return image.Store != "" && (image.Store == state.StoreContainerd) == on.Engine.ContainerdImages
+	return image.Store != "" && (image.Store == state.ImageStoreContainerd) == on.Engine.ContainerdImages
 }

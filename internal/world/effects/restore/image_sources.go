@@ -108,7 +108,7 @@ func (n *nodeImageLoads) loadWithoutSentLayers(archive io.Reader, load func(io.R
 	lacking, sending := io.Pipe()
 	sent := make(chan []string, 1)
 	go func() {
-		layers, err := imagetar.Omit(sending, archive, n.sentLayers)
+		layers, err := imagetar.OmitLoadedLayers(sending, archive, n.sentLayers)
 		_ = sending.CloseWithError(err)
 		sent <- layers
 	}()
@@ -122,9 +122,9 @@ func (n *nodeImageLoads) loadWithoutSentLayers(archive io.Reader, load func(io.R
 	return id, err
 }
 
-// LendImage copies an image from a node's engine into the drill's sandbox on that node. A restore in the sandbox then
+// CopyImageToSandbox copies an image from a node's engine into the drill's sandbox on that node. A restore in the sandbox then
 // only has to tag the image.
-func (e *Effects) LendImage(ctx context.Context, node, id string, sandbox *Effects) error {
+func (e *Effects) CopyImageToSandbox(ctx context.Context, node, id string, sandbox *Effects) error {
 	return e.Reach.OnEngineFor(ctx, node, time.Hour, func(ctx context.Context, from *engine.Client) error {
 		archive, err := from.SaveImage(ctx, id)
 		if err != nil {
@@ -145,17 +145,17 @@ const (
 	pullTimeout                  = time.Hour
 )
 
-// AskRegistries looks up each image in its registry, through the engine of the image's node, and returns the answers in
+// QueryRegistries looks up each image in its registry, through the engine of the image's node, and returns the answers in
 // the same order. The answer of a failed lookup is unknown.
-func (e *Effects) AskRegistries(ctx context.Context, images []ports.RegistryImage) []state.RegistryAnswer {
+func (e *Effects) QueryRegistries(ctx context.Context, images []ports.RegistryImage) []state.RegistryAnswer {
 	logins := lists.Map(images, func(image ports.RegistryImage) string { return e.registryAuthFromBackup(ctx, image) })
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
 	answers := make([]state.RegistryAnswer, len(images))
-	parallel.Indexes(len(images), maxConcurrentRegistryQueries, func(i int) {
+	parallel.EachIndex(len(images), maxConcurrentRegistryQueries, func(i int) {
 		_ = e.Reach.OnEngineFor(ctx, images[i].Node, registryTimeout,
 			func(ctx context.Context, c *engine.Client) (err error) {
-				answers[i], err = c.AskRegistry(ctx, images[i].Reference, logins[i])
+				answers[i], err = c.LookUpImageInRegistry(ctx, images[i].Reference, logins[i])
 				return err
 			})
 	})
@@ -182,7 +182,7 @@ func (e *Effects) ContainersWithoutImages(
 	}
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
-	parallel.Indexes(len(questions), maxConcurrentRegistryQueries, func(i int) {
+	parallel.EachIndex(len(questions), maxConcurrentRegistryQueries, func(i int) {
 		_ = e.Reach.OnEngineFor(ctx, questions[i].node, registryTimeout,
 			func(ctx context.Context, c *engine.Client) (err error) {
 				questions[i].isGone, err = c.IsImageGone(ctx, questions[i].recreation)
@@ -197,7 +197,7 @@ func (e *Effects) ContainersWithoutImages(
 func (e *Effects) PullImage(ctx context.Context, image ports.RegistryImage) error {
 	login := e.registryAuthFromBackup(ctx, image)
 	return e.Reach.OnEngineFor(ctx, image.Node, pullTimeout, func(ctx context.Context, c *engine.Client) error {
-		return c.PullMissing(ctx, image.Reference, login)
+		return c.PullImageIfMissing(ctx, image.Reference, login)
 	})
 }
 
@@ -222,5 +222,5 @@ func (e *Effects) registryAuthFromBackup(ctx context.Context, image ports.Regist
 
 // Storage lists the containers and images of a node.
 func (e *Effects) Storage(ctx context.Context, node string) (storage state.Storage, err error) {
-	return reach.QueryEngine(ctx, e.Reach, node, reach.CallTimeout, (*engine.Client).Storage)
+	return reach.QueryEngine(ctx, e.Reach, node, reach.CallTimeout, (*engine.Client).ListStorage)
 }

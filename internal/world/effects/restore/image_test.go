@@ -43,7 +43,7 @@ func TestLoadCountsOnlyWhenTheDigestHolds(t *testing.T) {
 // imageIDs is an engine with the IDs of images by their references.
 type imageIDs map[string]string
 
-func (e imageIDs) Image(_ context.Context, reference string) (engine.Image, error) {
+func (e imageIDs) InspectImage(_ context.Context, reference string) (engine.Image, error) {
 	return engine.Image{ID: e[reference]}, nil
 }
 

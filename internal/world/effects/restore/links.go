@@ -22,26 +22,26 @@ func (e *Effects) checkSymlinksUnchanged(
 ) error {
 	isManagedVolume := d.Kind == state.DataVolume && !place.IsBindVolume
 	fillsNewHost := !d.Replace && held.Machine != state.MachineMark(d.Host.MachineID)
-	if isManagedVolume || fillsNewHost || e.Reach.Isolated {
+	if isManagedVolume || fillsNewHost || e.Reach.InDrillSandbox {
 		return nil
 	}
 	call, cancel := context.WithTimeout(ctx, reach.SlowCallTimeout)
 	defer cancel()
-	report := h.Paths(call, []string{place.Path})
+	report := h.InspectPaths(call, []string{place.Path})
 	if report.Paths[0].Kind == "" {
 		return fmt.Errorf("%s did not report what the path %s resolves to", d.Node, place.Path)
 	}
-	if len(report.Linked) == 0 {
+	if len(report.LinkedPaths) == 0 {
 		return nil
 	}
-	now := report.Linked[0]
-	unplanned := lists.Filter(held.MovedLinks(now, d.Backup), func(l state.Link) bool {
+	now := report.LinkedPaths[0]
+	unplanned := lists.Filter(held.ChangedLinks(now, d.Backup), func(l state.Link) bool {
 		return !slices.Contains(d.MovedLinks, l)
 	})
 	if len(unplanned) == 0 || !held.NeedsLinkApproval(now, d.Host.MachineID, d.Replace) {
 		return nil
 	}
-	changes := strings.Join(lists.Map(unplanned, held.LinkChange), "; ")
+	changes := strings.Join(lists.Map(unplanned, held.DescribeLinkChange), "; ")
 	return diag.Diagnostic{
 		Severity: diag.Error, Code: diag.LinkMoved, Node: d.Node,
 		Summary: fmt.Sprintf("%s now resolves to %s, which the plan does not show", place.Path, now.Real),

@@ -75,7 +75,7 @@ func volumeToCheck(found state.Volume, d ports.DataRestore, held state.BackupDat
 
 // dataRestoreID is what one source of a restore is called on its host.
 func dataRestoreID(d ports.DataRestore) string {
-	return d.RestoreID + "." + d.Kind + "." + state.FileName(d.Name)
+	return d.RestoreID + "." + d.Kind + "." + state.SafeFileName(d.Name)
 }
 
 // noStranger leaves of what unused tells the containers that are no service's: nothing
@@ -113,7 +113,7 @@ func (e *Effects) ForgetData(ctx context.Context, d ports.DataRestore) (replaced
 		return false, err
 	}
 	if d.Kind == state.DataDatabase {
-		left, err := dumpRestoreRecord(h, d).Forget(ctx)
+		left, err := dumpRestoreRecord(h, d).DiscardIfUntouched(ctx)
 		return left.Phase != "", err
 	}
 	if d.Unmakes && d.Kind == state.DataVolume && path.Base(d.Path) == "_data" {
@@ -195,9 +195,9 @@ func (e *Effects) canStage(ctx context.Context, d ports.DataRestore) bool {
 
 // treeOf returns the files of a source for a restore that fetches only those which differ. A part of a server's
 // database is of no use, so all of one is set aside.
-func treeOf(repo *repository.Repository, backup string, held state.BackupData, progress func(ports.StoreProgress)) *host.Tree {
+func treeOf(repo *repository.Repository, backup string, held state.BackupData, progress func(ports.StoreProgress)) *host.SnapshotTree {
 	hasServer := len(held.Instances) > 0 || slices.ContainsFunc(held.Databases, func(db state.Database) bool { return db.Kind != state.SQLite })
-	return &host.Tree{Source: repo.Tree(backup, held), Copies: hasServer,
+	return &host.SnapshotTree{Source: repo.Tree(backup, held), ForbidsHardLinks: hasServer,
 		Progress: func(bytes int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: bytes}) }}
 }
 

@@ -59,12 +59,12 @@ func (e *Effects) restoreOrSalvage(
 	}
 	r.Snapshot.Tree.Source = s.Tree(held)
 	r.IsIncomplete = len(s.Lost) > 0
-	serve := func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
+	serve := func(ctx context.Context, run func(context.Context, host.ResticConnection) error) error {
 		return s.Serve(ctx, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
-			return run(ctx, host.ResticLink{Password: password, Conn: conn})
+			return run(ctx, host.ResticConnection{Password: password, Conn: conn})
 		})
 	}
-	r.Snapshot = &host.ResticSnapshot{ID: s.ID, Tree: r.Snapshot.Tree, Folder: held.Folder, Serve: serve}
+	r.Snapshot = &host.ResticSnapshot{ID: s.ID, Tree: r.Snapshot.Tree, Folder: held.Folder, WithConnection: serve}
 	return h.RestoreData(ctx, r, nil)
 }
 
@@ -103,11 +103,11 @@ func (e *Effects) findReadablePart(
 	case slices.ContainsFunc(s.Lost, func(l repository.Loss) bool { return mayBelongToDatabase(held, l) }):
 		s.refusal = diag.Diagnostic{
 			Severity: diag.Error, Code: diag.BackupDamaged, Summary: "A database in " + held.ID() + " is damaged",
-			Detail: s.LossText(held) + " A database is not restored with a file missing.",
-			Remedy: s.LastWholeCopy(ctx, held),
+			Detail: s.DescribeLoss(held) + " A database is not restored with a file missing.",
+			Remedy: s.SuggestLastIntactBackup(ctx, held),
 		}
 	case len(s.Lost) > 0:
-		s.lossMessage = s.LossText(held) + " " + s.OlderVersions(ctx, held, restoreFilesCommand)
+		s.lossMessage = s.DescribeLoss(held) + " " + s.SuggestOlderVersions(ctx, held, restoreFilesCommand)
 	}
 	if ctx.Err() == nil {
 		e.salvaged.Store(salvageCacheKey(d), s)
@@ -140,7 +140,7 @@ func (s *salvagedSource) checkRestorePermitted(d ports.DataRestore, isFilled boo
 func mayBelongToDatabase(held state.BackupData, l repository.Loss) bool {
 	overlaps := func(dir string) bool {
 		dir, lost := path.Join("/", dir), "/"+l.Path
-		return dir == "/" || state.Within(lost, dir) || state.Within(dir, lost)
+		return dir == "/" || state.IsPathWithin(lost, dir) || state.IsPathWithin(dir, lost)
 	}
 	isOwner := func(db state.Database) bool {
 		if db.Kind == database.SQLite { // the backup does not record its files
@@ -162,5 +162,5 @@ func isSQLiteFile(l repository.Loss) bool {
 	if hasSQLiteName && !isThumbnails {
 		return true
 	}
-	return database.IsSQLite(l.Head) || slices.ContainsFunc(database.SQLiteLogs, l.HasSibling)
+	return database.IsSQLite(l.FirstBytes) || slices.ContainsFunc(database.SQLiteLogSuffixes, l.HasSibling)
 }

@@ -25,7 +25,7 @@ func TestLostPartsOfDatabasesAreRecognised(t *testing.T) {
 		{sqlite, repository.Loss{Path: "state", IsDirectory: true}, true},
 		{none, repository.Loss{Path: "app.sqlite3"}, true},
 		{none, repository.Loss{Path: "store-wal"}, true},
-		{none, repository.Loss{Path: "store", Head: []byte("SQLite format 3\x00")}, true},
+		{none, repository.Loss{Path: "store", FirstBytes: []byte("SQLite format 3\x00")}, true},
 		{none, repository.Loss{Path: "photos/Thumbs.db"}, false},
 	} {
 		if got := mayBelongToDatabase(c.held, c.loss); got != c.want {

@@ -18,18 +18,18 @@ import (
 func (e *Effects) Connect(ctx context.Context, s ports.Shape, a state.Attachment) error {
 	if a.Node == "" {
 		return e.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error {
-			return c.ConnectService(ctx, a)
+			return c.ConnectServiceToNetwork(ctx, a)
 		})
 	}
 	return e.Scaling.OnEngineAfterGuardCheck(ctx, s, func(ctx context.Context, c *engine.Client) error {
-		return c.ConnectContainer(ctx, a)
+		return c.ConnectContainerToNetwork(ctx, a)
 	})
 }
 
 // DetachedTasks returns the names of a node's running task containers that have lost all their networks, by service. It
 // implements ports.TaskInspector.
 func (e *Effects) DetachedTasks(ctx context.Context, node string) (names map[string][]string, err error) {
-	return reach.QueryEngine(ctx, e.Reach, node, reach.CallTimeout, (*engine.Client).DetachedTasks)
+	return reach.QueryEngine(ctx, e.Reach, node, reach.CallTimeout, (*engine.Client).TasksWithoutNetworkEndpoints)
 }
 
 // StopTasks kills the named task containers on s.Node. It implements ports.TaskInspector.
@@ -49,7 +49,7 @@ func (e *Effects) LiveMounts(
 ) ([]state.LiveMount, error) {
 	mounts, err := reach.QueryEngine(ctx, e.Reach, node, mountsTimeout,
 		func(c *engine.Client, ctx context.Context) ([]state.LiveMount, error) {
-			return c.LiveMounts(ctx, isWanted)
+			return c.RunningContainerMounts(ctx, isWanted)
 		})
 	if err != nil || len(mounts) == 0 {
 		return nil, err
@@ -60,16 +60,16 @@ func (e *Effects) LiveMounts(
 	}
 	ctx, cancel := context.WithTimeout(ctx, mountsTimeout)
 	defer cancel()
-	return h.Inside(ctx, machineID, mounts)
+	return h.InspectLiveMounts(ctx, machineID, mounts)
 }
 
 // AdaptService updates a service's placement constraints, image and volumes for a restore, and returns a description of
 // each change.
 func (e *Effects) AdaptService(ctx context.Context, a ports.Adaptation) (changes []string, err error) {
 	err = e.Reach.Change(ctx, a.Shape, func(ctx context.Context, c *engine.Client) (err error) {
-		changes, err = c.AdaptService(ctx, a.Service, engine.Adaptation{
-			Successors: a.Successors, FormerImage: a.FormerImage, Image: a.Image, Dropped: a.Dropped,
-			Volumes: a.Volumes, Stop: a.Stop, Tie: a.Tie, Restart: a.Restart,
+		changes, err = c.AdaptService(ctx, a.Service, engine.ServiceChanges{
+			NodeSuccessors: a.Successors, FormerImage: a.FormerImage, Image: a.Image, DroppedConstraints: a.Dropped,
+			NamedVolumes: a.Volumes, Stop: a.Stop, RequiredNode: a.Tie, Restart: a.Restart,
 		})
 		return err
 	})

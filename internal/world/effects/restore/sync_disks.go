@@ -23,12 +23,12 @@ func dockerDataRoot(h state.Host) string { return cmp.Or(h.Engine.DataRoot, "/va
 // failure. It does nothing in a drill's sandbox, whose data is discarded.
 func (e *Effects) SyncDisks(ctx context.Context, hosts []state.Host) error {
 	syncHost := func(h state.Host) error { return e.syncHostDisks(ctx, h) }
-	return errors.Join(parallel.Map(hosts, parallel.All, syncHost)...)
+	return errors.Join(parallel.Map(hosts, parallel.Unlimited, syncHost)...)
 }
 
 func (e *Effects) syncHostDisks(ctx context.Context, seen state.Host) error {
 	h, err := e.Reach.Host(seen.Name)
-	if err != nil || e.Reach.Isolated {
+	if err != nil || e.Reach.InDrillSandbox {
 		return err
 	}
 	if err = h.Disks(dockerDataRoot(seen)).Sync(ctx, e.Began); errors.Is(err, host.ErrNotSynced) {
@@ -45,10 +45,10 @@ func (e *Effects) incompleteImageIDs(ctx context.Context, l ports.ImageLoad) ([]
 		return *ids, nil
 	}
 	h, err := e.Reach.Host(l.Node)
-	if err != nil || e.Reach.Isolated {
+	if err != nil || e.Reach.InDrillSandbox {
 		return nil, err
 	}
-	ids, err := h.Disks(dockerDataRoot(l.Host)).TornImages(ctx)
+	ids, err := h.Disks(dockerDataRoot(l.Host)).PossiblyCorruptImages(ctx)
 	if err == nil {
 		known.Store(&ids)
 	}
@@ -69,18 +69,18 @@ func (e *Effects) loadDurably(
 	if err != nil {
 		return "", err
 	}
-	if e.Reach.Isolated {
+	if e.Reach.InDrillSandbox {
 		return load()
 	}
 	known := &e.layers.forNode(l.Node).incompleteImages
-	err = h.Disks(dockerDataRoot(l.Host)).Load(ctx, backupIDs, func() (err error) {
+	err = h.Disks(dockerDataRoot(l.Host)).LoadImagesAndSync(ctx, backupIDs, func() (err error) {
 		if id, err = load(); err != nil || len(torn) == 0 {
 			return err
 		}
 		err = e.Reach.OnEngineFor(ctx, l.Node, reach.SlowCallTimeout, func(ctx context.Context, c *engine.Client) error {
 			for _, image := range lists.AppendNew(slices.Clone(torn), id) {
 				isOwn := image == id && slices.Contains(torn, backupIDs[0])
-				if err := c.RemoveUnnamedImage(ctx, image); err != nil && isOwn {
+				if err := c.RemoveUntaggedImage(ctx, image); err != nil && isOwn {
 					return fmt.Errorf("a reboot or a disk error has interrupted the load of the image, "+
 						"so its files may be empty. Remove it on %s, with its containers: %w", l.Node, err)
 				}
@@ -99,7 +99,7 @@ func (e *Effects) loadDurably(
 		// Listing the torn images also syncs the failed load, so that a later reboot is not mistaken for its cause.
 		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), failedLoadSyncTimeout)
 		defer cancel()
-		_, unsynced := h.Disks(dockerDataRoot(l.Host)).TornImages(asking)
+		_, unsynced := h.Disks(dockerDataRoot(l.Host)).PossiblyCorruptImages(asking)
 		e.layers.forNode(l.Node).recordSyncFailure(errors.Join(unsynced, err))
 	}
 	return id, err

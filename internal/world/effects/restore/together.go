@@ -47,7 +47,7 @@ func (e *Effects) UnpackTogether(
 			progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: total.Add(p.Bytes - counted.Swap(p.Bytes))})
 		}
 	}
-	all, held := make([]host.Unpacking, len(list)), make([]state.BackupData, len(list))
+	all, held := make([]host.RestoreWithArchive, len(list)), make([]state.BackupData, len(list))
 	for i, d := range list {
 		if all[i], held[i], err = e.prepareUnpacking(ctx, repo, d, counter()); err != nil {
 			return nil, err
@@ -57,12 +57,12 @@ func (e *Effects) UnpackTogether(
 		return nil, err
 	}
 	made, err := e.ensurePlainVolumes(ctx, list, held, all)
-	var begun host.Begun
+	var begun host.RestoreBatch
 	var adopted []string
 	if err == nil {
-		restores := lists.Map(all, func(u host.Unpacking) host.DataRestore { return u.DataRestore })
+		restores := lists.Map(all, func(u host.RestoreWithArchive) host.DataRestore { return u.DataRestore })
 		adopted = e.stageFromAdvanceCopies(ctx, repo, list, restores, counter())
-		begun, err = h.BeginTogether(ctx, all)
+		begun, err = h.BeginRestoreBatch(ctx, all)
 	}
 	e.removeUnrecordedVolumes(ctx, list, made, slices.Concat(adopted, begun.IDs()))
 	if err != nil {
@@ -70,7 +70,7 @@ func (e *Effects) UnpackTogether(
 	}
 	volumes := lists.Filter(list, func(d ports.DataRestore) bool { return d.Kind == state.DataVolume })
 	e.holdVolumes(ctx, list[0], lists.Map(volumes, func(d ports.DataRestore) string { return d.Volume }))
-	unpackedIDs, err := h.UnpackTogether(ctx, begun)
+	unpackedIDs, err := h.UnpackRestoreBatch(ctx, begun)
 	out := make([]ports.Unpacked, len(list))
 	for i, u := range all {
 		if slices.Contains(unpackedIDs, u.ID) {
@@ -86,12 +86,12 @@ func (e *Effects) UnpackTogether(
 // source. It also creates the target's missing parent directories. A volume's directory is filled in later.
 func (e *Effects) prepareUnpacking(
 	ctx context.Context, repo *repository.Repository, d ports.DataRestore, progress func(ports.StoreProgress),
-) (host.Unpacking, state.BackupData, error) {
+) (host.RestoreWithArchive, state.BackupData, error) {
 	held, stored, err := e.Contents.FindBackedUpSource(ctx, repo, d)
 	if err != nil {
-		return host.Unpacking{}, held, err
+		return host.RestoreWithArchive{}, held, err
 	}
-	u := host.Unpacking{
+	u := host.RestoreWithArchive{
 		DataRestore: hostRestore(d, reach.DataLocation{Path: d.Path}),
 		Open:        openCounted(repo.OpenStream, d.Backup, held, progress),
 	}
@@ -102,7 +102,7 @@ func (e *Effects) prepareUnpacking(
 	u.Files = held.Files
 	u.Unused = func(context.Context) error { return nil } // unpacking does not touch the target
 	switch {
-	case contents.IsFileSnapshot(stored) && e.Reach.Direct[d.Repository]:
+	case contents.IsFileSnapshot(stored) && e.Reach.HostsAccessDirectly[d.Repository]:
 		u.Snapshot = directSnapshot(repo, d.Backup, stored, progress)
 	case contents.IsFileSnapshot(stored):
 		u.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
@@ -113,7 +113,7 @@ func (e *Effects) prepareUnpacking(
 // ensurePlainVolumes creates the missing volumes that are plain local ones, and sets each plain volume's directory as
 // its target in all. Other volumes get no target. It reports for each source whether its volume was created.
 func (e *Effects) ensurePlainVolumes(
-	ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.Unpacking,
+	ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.RestoreWithArchive,
 ) (isMade []bool, err error) {
 	isMade = make([]bool, len(list))
 	var volumes []int
@@ -192,7 +192,7 @@ func (e *Effects) FillTogether(
 			unused = append(unused, r)
 		}
 		if len(unused) > 0 {
-			filled, err = h.FillTogether(ctx, unused)
+			filled, err = h.FinishRestoreBatch(ctx, unused)
 		}
 		return err
 	})

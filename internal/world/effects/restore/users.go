@@ -22,7 +22,7 @@ import (
 func ignoreEnclosingMounts(byPlace map[string]map[string]string) {
 	for place, names := range byPlace {
 		for dir, name := range names {
-			if !state.Within(name, place) {
+			if !state.IsPathWithin(name, place) {
 				names[dir] = ""
 			}
 		}
@@ -75,14 +75,14 @@ func (e *Effects) findUsersOfTargets(
 func findUsersByMount(
 	ctx context.Context, h host.Machine, c *engine.Client, machineID string, places []string,
 ) (users [][]engine.User, hasProcess bool, _ error) {
-	mounters, err := h.Mounters(ctx, machineID, places)
+	mounters, err := h.FindMountingProcesses(ctx, machineID, places)
 	users = make([][]engine.User, len(mounters))
 	for i, processes := range mounters {
 		if len(processes) == 0 {
 			continue
 		}
 		var others []string
-		cgroups := lists.Map(processes, func(p host.Mounter) string { return p.Cgroup })
+		cgroups := lists.Map(processes, func(p host.MountingProcess) string { return p.Cgroup })
 		if users[i], others, err = c.UsersIn(ctx, cgroups); err != nil {
 			return nil, false, err
 		}

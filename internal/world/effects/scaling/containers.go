@@ -114,7 +114,7 @@ func (s NodeContainers) Stop(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	definitions, err := s.engine.Definitions(ctx, names)
+	definitions, err := s.engine.ContainerDefinitions(ctx, names)
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (s NodeContainers) SaveDefinitions(ctx context.Context, list []engine.Recre
 	}
 	return s.scaler.Reach.OnHost(s.node, func(h host.Machine) error {
 		names := lists.Map(list, func(r engine.Recreation) string { return r.Name })
-		return h.KeepStopped(ctx, names, lines.String())
+		return h.SaveContainerDefinitions(ctx, names, lines.String())
 	})
 }
 
@@ -168,7 +168,7 @@ func (s NodeContainers) Start(ctx context.Context, names []string, runID string)
 		if err := s.recreateFromSavedDefinitions(ctx, h, gone, failures); err != nil {
 			return nil, err
 		}
-		unnamed, err := s.engine.NameContainers(ctx, pending, runID)
+		unnamed, err := s.engine.MatchContainerHostnamesToData(ctx, pending, runID)
 		if err != nil {
 			return nil, err
 		}
@@ -181,7 +181,7 @@ func (s NodeContainers) Start(ctx context.Context, names []string, runID string)
 		maps.Copy(failures, unstarted)
 	}
 	started := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return failures[name] != nil })
-	_ = h.ForgetStopped(ctx, started) // if this fails, the next stop overwrites the definitions
+	_ = h.DeleteContainerDefinitions(ctx, started) // if this fails, the next stop overwrites the definitions
 	return failures, nil
 }
 
@@ -190,7 +190,7 @@ func (s NodeContainers) Start(ctx context.Context, names []string, runID string)
 func (s NodeContainers) recreateFromSavedDefinitions(
 	ctx context.Context, h host.Machine, names []string, failures map[string]error,
 ) error {
-	lines, err := h.Stopped(ctx, names)
+	lines, err := h.ReadContainerDefinitions(ctx, names)
 	if err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (s NodeContainers) recreateFromSavedDefinitions(
 	}
 	for _, i := range DependencyOrder(list) {
 		delete(failures, list[i].Name)
-		if err := s.engine.RecreatePruned(ctx, list[i]); err != nil {
+		if err := s.engine.RecreatePrunedContainer(ctx, list[i]); err != nil {
 			failures[list[i].Name] = fmt.Errorf("it was removed, and can't be recreated: %w", err)
 		}
 	}

@@ -19,8 +19,8 @@ func holdersTimeout(workloads int) time.Duration {
 
 // protectFromPrune starts holders on a node. A holder is an idle container that keeps images and volumes in use, so
 // that a prune does not delete them. The number of workloads only determines the timeout.
-func (scaler *Scaler) protectFromPrune(ctx context.Context, node string, workloads int, holds ...engine.Hold) error {
-	if scaler.Reach.Isolated { // nothing is pruned in a drill's sandbox
+func (scaler *Scaler) protectFromPrune(ctx context.Context, node string, workloads int, holds ...engine.PruneProtection) error {
+	if scaler.Reach.InDrillSandbox { // nothing is pruned in a drill's sandbox
 		return nil
 	}
 	h, err := scaler.Reach.Host(node)
@@ -29,39 +29,39 @@ func (scaler *Scaler) protectFromPrune(ctx context.Context, node string, workloa
 	}
 	return scaler.Reach.OnEngineFor(ctx, node, holdersTimeout(workloads),
 		func(ctx context.Context, c *engine.Client) error {
-			findSleep := sync.OnceValues(func() (state.Program, error) { return h.Program(ctx, "sleep") })
-			return c.Hold(ctx, findSleep, holds...)
+			findSleep := sync.OnceValues(func() (state.Program, error) { return h.ProgramWithLibraries(ctx, "sleep") })
+			return c.ProtectFromPrune(ctx, findSleep, holds...)
 		})
 }
 
 // StartHolders starts idle containers on a node that keep the volumes and images in h in use, so that a prune does not
 // delete them. It implements ports.Holders.
 func (scaler *Scaler) StartHolders(ctx context.Context, node string, h ports.Hold) error {
-	return scaler.protectFromPrune(ctx, node, len(h.Containers)+len(h.LoadedImages), engine.Hold{
-		For: h.Owner(), Containers: h.Containers, Images: h.Images,
-		AllTasks: h.AllTasks, Volumes: h.Volumes, LoadedImages: h.LoadedImages,
+	return scaler.protectFromPrune(ctx, node, len(h.Containers)+len(h.LoadedImages), engine.PruneProtection{
+		Owner: h.Owner(), Containers: h.Containers, IncludesImages: h.Images,
+		IncludesAllTaskVolumes: h.AllTasks, Volumes: h.Volumes, LoadedImages: h.LoadedImages,
 	})
 }
 
 // ListHolders returns the services and restores whose images or volumes a holder container protects from pruning on a
 // node. It implements ports.Holders.
-func (scaler *Scaler) ListHolders(ctx context.Context, node string) ([]state.Holder, error) {
-	return reach.QueryEngine(ctx, scaler.Reach, node, reach.CallTimeout, (*engine.Client).Holders)
+func (scaler *Scaler) ListHolders(ctx context.Context, node string) ([]state.HolderOwner, error) {
+	return reach.QueryEngine(ctx, scaler.Reach, node, reach.CallTimeout, (*engine.Client).PruneProtectionOwners)
 }
 
 // ReleaseHolders removes the holder containers of the given services or restores from a node, which ends their
 // protection from pruning. It implements ports.Holders.
-func (scaler *Scaler) ReleaseHolders(ctx context.Context, node string, owners []state.Holder) error {
+func (scaler *Scaler) ReleaseHolders(ctx context.Context, node string, owners []state.HolderOwner) error {
 	return scaler.Reach.OnEngineFor(ctx, node, holdersTimeout(len(owners)),
-		func(ctx context.Context, c *engine.Client) error { return c.ReleaseHolders(ctx, owners) })
+		func(ctx context.Context, c *engine.Client) error { return c.ReleasePruneProtection(ctx, owners) })
 }
 
-func serviceHolder(name string) state.Holder { return state.Holder{Service: name} }
+func serviceHolder(name string) state.HolderOwner { return state.HolderOwner{Service: name} }
 
 // HoldImages starts an idle holder container for each of the services on a node, so that a prune deletes neither its
 // image nor its volumes while the service has no task. It implements ports.ImageHolders.
 func (scaler *Scaler) HoldImages(ctx context.Context, node string, services []string) error {
-	holds := lists.Map(services, func(name string) engine.Hold { return engine.Hold{For: serviceHolder(name)} })
+	holds := lists.Map(services, func(name string) engine.PruneProtection { return engine.PruneProtection{Owner: serviceHolder(name)} })
 	return scaler.protectFromPrune(ctx, node, len(holds), holds...)
 }
 
@@ -69,8 +69,8 @@ func (scaler *Scaler) HoldImages(ctx context.Context, node string, services []st
 // implements ports.ImageHolders.
 func (scaler *Scaler) HeldImages(ctx context.Context, node string) ([]string, error) {
 	owners, err := scaler.ListHolders(ctx, node)
-	owners = lists.Filter(owners, func(h state.Holder) bool { return h.Service != "" })
-	return lists.Map(owners, func(h state.Holder) string { return h.Service }), err
+	owners = lists.Filter(owners, func(h state.HolderOwner) bool { return h.Service != "" })
+	return lists.Map(owners, func(h state.HolderOwner) string { return h.Service }), err
 }
 
 // ReleaseImages removes the holder containers that protect the services' images from pruning on a node. It implements

@@ -51,12 +51,12 @@ func ForEachExistingService[T string | state.MovedService](services []T, f func(
 func scaleUpAfterRestore(
 	ctx context.Context, c *engine.Client, d ports.DataRestore, services []string, scales map[string]string,
 ) error {
-	if err := c.NameServices(ctx, services); err != nil {
+	if err := c.MatchServiceHostnamesToData(ctx, services); err != nil {
 		return err
 	}
 	restores := append(slices.Clone(d.InPlaceOf), d.RestoreID)
 	return ForEachExistingService(services, func(name string) error {
-		if err := c.PlaceSlots(ctx, name, scales[name], d.SlotHomes[name], restores...); err != nil {
+		if err := c.StartReplicasOnDataNodes(ctx, name, scales[name], d.SlotHomes[name], restores...); err != nil {
 			return err
 		}
 		return c.ReleaseService(ctx, name, scales[name], d.Homes[name], restores...)
@@ -126,15 +126,15 @@ func (scaler *Scaler) Released(ctx context.Context, d ports.DataRestore) (all bo
 func (scaler *Scaler) ResumeService(ctx context.Context, s ports.Shape) error {
 	return reach.NoService(s, scaler.Reach.Change(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		search := c.Hostnames.Search
-		c.Hostnames.Search = func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
+		c.Hostnames.Search = func(ctx context.Context, mounts []engine.WritableMount) ([]engine.ErlangDataDirectory, error) {
 			if !slices.ContainsFunc(mounts, reach.DependsOnHostname) { // searching would lengthen every backup's downtime
 				return nil, nil
 			}
 			return search(ctx, mounts)
 		}
 		return errors.Join(
-			c.NameServices(ctx, []string{s.Service}),
-			c.PlaceSlots(ctx, s.Service, s.Scale, s.Slots),
+			c.MatchServiceHostnamesToData(ctx, []string{s.Service}),
+			c.StartReplicasOnDataNodes(ctx, s.Service, s.Scale, s.Slots),
 			c.ResumeService(ctx, s.Service, s.Scale),
 		)
 	}))
@@ -153,7 +153,7 @@ func (scaler *Scaler) ServiceResumed(ctx context.Context, s ports.Shape) (bool, 
 }
 
 func checkResumed(v engine.Standing) (done bool, seen string) {
-	status := health.Service(v.Observed, v.Name)
+	status := health.JudgeService(v.Observed, v.Name)
 	application := v.Observed.Swarm.Application(v.Name)
 	isWaitingForHome := isDataNodeDown(v)
 	lacksOnlyNodes := application.IsUnplaced() && status.Running+status.Unplaced >= status.Wanted && !isWaitingForHome

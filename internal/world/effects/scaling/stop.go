@@ -71,9 +71,9 @@ func (scaler *Scaler) Stop(ctx context.Context, s ports.Stop) error {
 	}
 	err := saveDatabasesAndStop(ctx, s, servers)
 	if err != nil {
-		// A server that can't be unblocked accepts writes again by itself after database.WriteBlock.
+		// A server that can't be unblocked accepts writes again by itself after database.WriteBlockDuration.
 		parallel.Map(servers, maxConcurrentSaves, func(m *source.MemoryServer) error {
-			return m.Unblock(context.WithoutCancel(ctx))
+			return m.UnblockWrites(context.WithoutCancel(ctx))
 		})
 	}
 	return err
@@ -94,7 +94,7 @@ func (scaler *Scaler) classifyContainers(ctx context.Context, n *containersToSto
 		if err != nil || len(running) == 0 {
 			return err
 		}
-		found, err := h.Databases(ctx, "")
+		found, err := h.FindDatabases(ctx, "")
 		for _, o := range running {
 			servers := lists.Filter(found.Servers, func(d state.LocalDatabase) bool { return d.Container == o.ID })
 			if len(servers) == 0 {
@@ -103,9 +103,9 @@ func (scaler *Scaler) classifyContainers(ctx context.Context, n *containersToSto
 			}
 			n.databases = append(n.databases, o)
 			for _, d := range servers {
-				holdsFiles := func(m state.Mount) bool { return state.Within(d.Directory, m.Target) }
+				holdsFiles := func(m state.Mount) bool { return state.IsPathWithin(d.Directory, m.Target) }
 				hasVolume := len(o.AnonymousVolumes) > 0 || slices.ContainsFunc(o.Writable, holdsFiles)
-				if hasVolume && database.Named(d.Kind).IsInMemory() {
+				if hasVolume && database.KindByName(d.Kind).IsInMemory() {
 					server := scaler.Reach.Sources.MemoryServer(n.nodeName, cmp.Or(o.ServiceName, o.Name), d)
 					n.inMemoryServers = append(n.inMemoryServers, server)
 				}
@@ -177,7 +177,7 @@ func saveDatabasesAndStop(ctx context.Context, s ports.Stop, servers []*source.M
 		}
 		return err
 	}
-	save := func(m *source.MemoryServer) error { return m.Save(ctx) }
+	save := func(m *source.MemoryServer) error { return m.SaveAndBlockWrites(ctx) }
 	if err := report(parallel.Map(servers, maxConcurrentSaves, save)); err != nil {
 		return err
 	}
@@ -185,7 +185,7 @@ func saveDatabasesAndStop(ctx context.Context, s ports.Stop, servers []*source.M
 	defer cancel()
 	ended := make(chan []error, 1)
 	go func() {
-		ended <- parallel.Map(servers, maxConcurrentSaves, func(m *source.MemoryServer) error { return m.End(ending) })
+		ended <- parallel.Map(servers, maxConcurrentSaves, func(m *source.MemoryServer) error { return m.ShutDownWhenSignalled(ending) })
 	}()
 	if err := s.Halt(ctx, s.Workloads); err != nil {
 		return err
@@ -305,7 +305,7 @@ func (scaler *Scaler) KeepVolumes(
 ) (volumes []ports.AnonymousVolume, err error) {
 	timeout := holdersTimeout(len(services))
 	err = scaler.Reach.OnEngineFor(ctx, node, timeout, func(ctx context.Context, c *engine.Client) error {
-		found, err := c.KeepVolumes(ctx, services, time.Now())
+		found, err := c.PreserveAnonymousVolumes(ctx, services, time.Now())
 		volumes = lists.Map(found, func(v engine.AnonymousVolume) ports.AnonymousVolume {
 			return ports.AnonymousVolume(v)
 		})

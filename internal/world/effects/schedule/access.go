@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/systemd"
 )
 
-func hostAccessIdentity(a ports.AccessAt, machineID string) host.AccessOf {
-	return host.AccessOf{Cluster: a.Cluster, Backup: a.Backup, MachineID: machineID, Token: a.Token}
+func hostAccessIdentity(a ports.AccessAt, machineID string) host.ScheduleGuard {
+	return host.ScheduleGuard{Cluster: a.Cluster, Backup: a.Backup, MachineID: machineID, Token: a.Token}
 }
 
 // Authorize creates a schedule's SSH key if necessary, and lets the key log in to a node. The route to that node is
@@ -24,7 +24,7 @@ func (room *Effects) Authorize(ctx context.Context, a ports.AccessAt) error {
 	if err != nil {
 		return err
 	}
-	public, err := on.MakeKey(ctx, hostAccessIdentity(a, a.OnMachineID))
+	public, err := on.EnsureScheduleKey(ctx, hostAccessIdentity(a, a.OnMachineID))
 	if err != nil || a.Node == a.On {
 		return err
 	}
@@ -32,12 +32,12 @@ func (room *Effects) Authorize(ctx context.Context, a ports.AccessAt) error {
 	if err != nil {
 		return err
 	}
-	hostKeys, err := node.Grant(ctx, hostAccessIdentity(a, a.MachineID), a.User, a.From, public)
+	hostKeys, err := node.AuthorizeScheduleKey(ctx, hostAccessIdentity(a, a.MachineID), a.User, a.From, public)
 	if err != nil {
 		return err
 	}
 	route := state.Route{Node: a.Node, Address: a.Address, User: a.User, Port: a.Port}
-	return on.PutRoute(ctx, hostAccessIdentity(a, a.OnMachineID), route, hostKeys)
+	return on.AddSSHRoute(ctx, hostAccessIdentity(a, a.OnMachineID), route, hostKeys)
 }
 
 // Revoke removes a schedule's SSH key from a node's authorized_keys. If the node is the schedule's own host, it deletes
@@ -48,13 +48,13 @@ func (room *Effects) Revoke(ctx context.Context, a ports.AccessAt) error {
 		return err
 	}
 	if a.Node == a.On {
-		return node.RemoveKey(ctx, hostAccessIdentity(a, a.MachineID))
+		return node.RemoveScheduleKey(ctx, hostAccessIdentity(a, a.MachineID))
 	}
-	if err := node.Revoke(ctx, hostAccessIdentity(a, a.MachineID)); err != nil || a.On == "" {
+	if err := node.RevokeScheduleKey(ctx, hostAccessIdentity(a, a.MachineID)); err != nil || a.On == "" {
 		return err
 	}
 	return room.Reach.OnHost(a.On, func(on host.Machine) error {
-		return on.RemoveRoute(ctx, hostAccessIdentity(a, a.OnMachineID), a.Node)
+		return on.RemoveSSHRoute(ctx, hostAccessIdentity(a, a.OnMachineID), a.Node)
 	})
 }
 
@@ -70,17 +70,17 @@ func (room *Effects) authorizeAtSFTPServers(
 	if len(labels) == 0 {
 		return nil, nil
 	}
-	identity := host.AccessOf{Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token}
-	public, err := h.MakeKey(ctx, identity)
+	identity := host.ScheduleGuard{Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token}
+	public, err := h.EnsureScheduleKey(ctx, identity)
 	if err != nil {
 		return nil, err
 	}
 	var failures []sftpLoginFailure
 	for _, label := range labels {
-		var login host.ServerLogin
+		var login host.SFTPLogin
 		var notAdded error
 		err := room.onProbes(ctx, label, func(ctx context.Context, r *repository.Repository) error {
-			server, ok := r.Server()
+			server, ok := r.SSHServer()
 			if !ok {
 				return fmt.Errorf("repository %q is not on an SFTP server", label)
 			}
@@ -88,7 +88,7 @@ func (room *Effects) authorizeAtSFTPServers(
 				state.MachineMark(identity.MachineID)
 			notAdded = server.AddKey(ctx, owner, public)
 			found, err := server.Login(ctx)
-			login = host.ServerLogin(found)
+			login = host.SFTPLogin(found)
 			return err
 		})
 		if err != nil {
@@ -99,14 +99,14 @@ func (room *Effects) authorizeAtSFTPServers(
 			continue
 		}
 		// The login is tried even if the key could not be added, because somebody may have added it by hand.
-		if err := h.PutServerRoute(ctx, identity, login); err != nil {
+		if err := h.AddSFTPRoute(ctx, identity, login); err != nil {
 			failures = append(failures, describeLoginFailure(label, s.Node, public, login, notAdded, err))
 		}
 	}
 	return failures, nil
 }
 
-func describeLoginFailure(label, node, publicKey string, l host.ServerLogin, addKeyErr, loginErr error) sftpLoginFailure {
+func describeLoginFailure(label, node, publicKey string, l host.SFTPLogin, addKeyErr, loginErr error) sftpLoginFailure {
 	if l.Port == 22 && strings.HasSuffix(strings.ToLower(l.Host), ".your-storagebox.de") {
 		return sftpLoginFailure{label, "On port 22, a Storage Box ignores keys in OpenSSH's format, such as the schedule's.",
 			fmt.Sprintf("Turn on SSH support for the box, and check that your own key logs you in on port 23. "+
@@ -129,7 +129,7 @@ func describeLoginFailure(label, node, publicKey string, l host.ServerLogin, add
 // repository. It ignores failures for repositories that passed the check.
 func addLoginFailuresToFindings(result *host.RehearsalResult, failures []sftpLoginFailure) {
 	for _, f := range failures {
-		at, isUnusable := result.Unusable[f.repository]
+		at, isUnusable := result.FindingIndexByRepository[f.repository]
 		hasFinding := at >= 0 && at < len(result.Findings)
 		switch {
 		case !isUnusable || !hasFinding:

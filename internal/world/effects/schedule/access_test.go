@@ -9,7 +9,7 @@ import (
 )
 
 func TestStorageBoxNeedsPort23(t *testing.T) {
-	for login, want := range map[host.ServerLogin]bool{
+	for login, want := range map[host.SFTPLogin]bool{
 		{Host: "u1.your-storagebox.de", Port: 22}: true,
 		{Host: "u1.your-storagebox.de", Port: 23}: false,
 		{Host: "nas", Port: 22}:                   false,

@@ -35,11 +35,11 @@ func (room *Effects) ReadySchedule(ctx context.Context, s ports.ScheduleAt) erro
 	if err != nil {
 		return err
 	}
-	if _, err := h.CarryHelpers(ctx, s.Helpers); err != nil {
+	if _, err := h.UploadHelpersForPlatforms(ctx, s.Helpers); err != nil {
 		return err
 	}
 	if _, err = h.EnsureHelper(ctx); err == nil && with.Incremental {
-		_, err = h.Restic(ctx)
+		_, err = h.EnsureRestic(ctx)
 	}
 	return err
 }
@@ -62,12 +62,12 @@ func (room *Effects) putSchedule(ctx context.Context, s ports.ScheduleAt, rehear
 		return err
 	}
 	schedule := room.scheduled(s, with)
-	if schedule.Helpers, err = h.CarryHelpers(ctx, s.Helpers); err != nil {
+	if schedule.Helpers, err = h.UploadHelpersForPlatforms(ctx, s.Helpers); err != nil {
 		return err
 	}
 	schedule.Rehearsal = rehearsal
 	if with.Incremental {
-		if schedule.Units.Restic, err = h.Restic(ctx); err != nil {
+		if schedule.Units.Restic, err = h.EnsureRestic(ctx); err != nil {
 			return err
 		}
 	}
@@ -75,12 +75,12 @@ func (room *Effects) putSchedule(ctx context.Context, s ports.ScheduleAt, rehear
 }
 
 // scheduled is a schedule as its host gets it.
-func (room *Effects) scheduled(s ports.ScheduleAt, with reach.Schedule) host.Schedule {
+func (room *Effects) scheduled(s ports.ScheduleAt, with reach.ScheduleInstallation) host.Schedule {
 	written := room.writes(with, s.Textfile)
 	return host.Schedule{
 		Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token, Declared: s.Declared, Version: s.Version,
-		Config: with.Config, Values: with.Values, Keep: with.Keep, SignKeys: with.SignKeys, StoresIn: with.StoresIn, Protection: with.Protection,
-		Units: systemd.ScheduleUnits{At: s.At, TimeZone: s.TimeZone, EverySeconds: s.EverySeconds, Open: openTo(with, written), DataSeconds: int64(with.DataTime / time.Second),
+		Config: with.ConfigFiles, Values: with.SecretValues, Keep: with.PreservedValueNames, SignKeys: with.SignKeys, StoresIn: with.PrimaryRepository, Protection: with.Protection,
+		Units: systemd.ScheduleUnits{At: s.At, TimeZone: s.TimeZone, EverySeconds: s.EverySeconds, Open: openTo(with, written), DataSeconds: int64(with.DataTimeLimit / time.Second),
 			Paths: written,
 			Flags: systemd.ScheduleFlags{Node: s.Node, FreshSeconds: s.FreshSeconds, Exported: s.Exported, Textfile: s.Textfile}},
 	}
@@ -93,19 +93,19 @@ func (room *Effects) TakeSchedule(ctx context.Context, s ports.ScheduleAt) error
 
 // openTo tells what of the host is open to a run: where it writes, since a repository or
 // the metrics lie there, and what it reads.
-func openTo(with reach.Schedule, written []string) systemd.ScheduleOpen {
+func openTo(with reach.ScheduleInstallation, written []string) systemd.ScheduleOpen {
 	return systemd.ScheduleOpen{
 		Home:     anyWithin(written, "/home", "/root", "/run/user"),
 		System:   anyWithin(written, "/usr", "/etc", "/boot", "/efi"),
 		Tmp:      anyWithin(append(written, with.Directories...), "/tmp", "/var/tmp"),
-		Commands: with.Commands,
-		Drills:   with.Drills,
+		Commands: with.HasHostCommands,
+		Drills:   with.RunsDrills,
 	}
 }
 
 // writes are the paths on the host that a run writes to.
-func (room *Effects) writes(with reach.Schedule, textfile string) []string {
-	list := lists.Filter([]string{textfile, with.Overview}, func(file string) bool { return file != "" })
+func (room *Effects) writes(with reach.ScheduleInstallation, textfile string) []string {
+	list := lists.Filter([]string{textfile, with.HTMLOverviewPath}, func(file string) bool { return file != "" })
 	for _, label := range with.Repositories {
 		if u, err := url.Parse(room.Reach.Repositories[label].URL); err == nil && u.Scheme == "file" {
 			list = append(list, u.Path)
@@ -135,23 +135,23 @@ func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untr
 	if err != nil {
 		return nil, err
 	}
-	refused, err := room.authorizeAtSFTPServers(ctx, h, s, with.Servers)
+	refused, err := room.authorizeAtSFTPServers(ctx, h, s, with.SFTPRepositories)
 	if err != nil {
 		return nil, err
 	}
-	rehearsal := &host.Rehearsal{Probe: rand.Text(), Nodes: with.Logins}
+	rehearsal := &host.Rehearsal{ProbeToken: rand.Text(), Nodes: with.LoginNodes}
 	unprobed := room.putProbes(ctx, s, with.Repositories, rehearsal)
 	if err := room.putSchedule(ctx, s, rehearsal); err != nil {
 		return nil, err
 	}
 	schedule := room.scheduled(s, with)
-	result, err := h.Rehearse(ctx, schedule)
+	result, err := h.RunPreflightCheck(ctx, schedule)
 	if err != nil {
 		return nil, fmt.Errorf("its preflight check did not finish: %w", err)
 	}
 	addLoginFailuresToFindings(&result, refused)
 	result.Findings = append(result.Findings, unprobed...)
-	if err := h.MarkSchedule(ctx, schedule, result.Verdict(with.Unreached)); err != nil {
+	if err := h.RecordPreflightVerdict(ctx, schedule, result.Verdict(with.UnreachableLoginNodes)); err != nil {
 		return nil, err
 	}
 	for _, label := range rehearsal.Repositories {
@@ -160,14 +160,14 @@ func (room *Effects) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untr
 			return nil
 		})
 	}
-	return with.Unreached, result.Findings.Err()
+	return with.UnreachableLoginNodes, result.Findings.Err()
 }
 
 // putProbes writes the rehearsal's probe into the repositories, and returns a finding for each that takes none.
 func (room *Effects) putProbes(ctx context.Context, s ports.ScheduleAt, labels []string, rehearsal *host.Rehearsal) (findings diag.Diagnostics) {
 	for _, label := range labels {
 		err := room.onProbes(ctx, label, func(ctx context.Context, r *repository.Repository) error {
-			return r.PutProbe(ctx, s.Backup, rehearsal.Probe)
+			return r.PutProbe(ctx, s.Backup, rehearsal.ProbeToken)
 		})
 		if err == nil {
 			rehearsal.Repositories = append(rehearsal.Repositories, label)

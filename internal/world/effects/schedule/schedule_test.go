@@ -18,17 +18,17 @@ func TestWhatIsOpenToASchedule(t *testing.T) {
 		"tmp": {URL: "file:///var/tmp/backups"}, "like": {URL: "file:///homes/x"},
 	}})}
 	for name, tt := range map[string]struct {
-		with     reach.Schedule
+		with     reach.ScheduleInstallation
 		textfile string
 		want     systemd.ScheduleOpen
 		waits    []string // for the disks of these paths
 	}{
-		"nothing":             {reach.Schedule{Repositories: []string{"bucket", "srv", "like"}}, "/var/lib/node-exporter/r.prom", systemd.ScheduleOpen{}, []string{"/var/lib/node-exporter/r.prom", "/srv/backups", "/homes/x"}},
-		"the first":           {reach.Schedule{Repositories: []string{"home"}}, "", systemd.ScheduleOpen{Home: true}, []string{"/home/backups"}},
-		"a copy":              {reach.Schedule{Repositories: []string{"bucket", "home", "tmp"}}, "", systemd.ScheduleOpen{Home: true, Tmp: true}, []string{"/home/backups", "/var/tmp/backups"}},
-		"the metrics":         {reach.Schedule{Repositories: []string{"bucket"}}, "/etc/metrics/r.prom", systemd.ScheduleOpen{System: true}, []string{"/etc/metrics/r.prom"}},
-		"what it reads":       {reach.Schedule{Repositories: []string{"bucket"}, Directories: []string{"/etc/traefik", "/tmp/dumps"}}, "", systemd.ScheduleOpen{Tmp: true}, nil},
-		"commands of its own": {reach.Schedule{Repositories: []string{"bucket"}, Commands: true}, "", systemd.ScheduleOpen{Commands: true}, nil},
+		"nothing":             {reach.ScheduleInstallation{Repositories: []string{"bucket", "srv", "like"}}, "/var/lib/node-exporter/r.prom", systemd.ScheduleOpen{}, []string{"/var/lib/node-exporter/r.prom", "/srv/backups", "/homes/x"}},
+		"the first":           {reach.ScheduleInstallation{Repositories: []string{"home"}}, "", systemd.ScheduleOpen{Home: true}, []string{"/home/backups"}},
+		"a copy":              {reach.ScheduleInstallation{Repositories: []string{"bucket", "home", "tmp"}}, "", systemd.ScheduleOpen{Home: true, Tmp: true}, []string{"/home/backups", "/var/tmp/backups"}},
+		"the metrics":         {reach.ScheduleInstallation{Repositories: []string{"bucket"}}, "/etc/metrics/r.prom", systemd.ScheduleOpen{System: true}, []string{"/etc/metrics/r.prom"}},
+		"what it reads":       {reach.ScheduleInstallation{Repositories: []string{"bucket"}, Directories: []string{"/etc/traefik", "/tmp/dumps"}}, "", systemd.ScheduleOpen{Tmp: true}, nil},
+		"commands of its own": {reach.ScheduleInstallation{Repositories: []string{"bucket"}, HasHostCommands: true}, "", systemd.ScheduleOpen{Commands: true}, nil},
 	} {
 		if got := room.scheduled(ports.ScheduleAt{Textfile: tt.textfile}, tt.with).Units; got.Open != tt.want || !slices.Equal(got.Paths, tt.waits) {
 			t.Errorf("%s: %+v, and waits for %q", name, got.Open, got.Paths)

@@ -21,17 +21,17 @@ import (
 	"github.com/requeen/requeen/internal/world/host"
 )
 
-// Side performs the operations of a move's cut-over on one swarm, which is either the source or the target. The move's
+// MoveSwarm performs the operations of a move's cut-over on one swarm, which is either the source or the target. The move's
 // lock keeps other cut-overs out, and the move's record keeps all other plans out.
-type Side struct {
+type MoveSwarm struct {
 	effects *Effects
 	swarm   ports.Shape
 }
 
-// Side returns the move operations for the swarm with the given ID, which is reached through the configured managers.
-func (room *Effects) Side(swarmID string) Side {
+// SwarmForMove returns the move operations for the swarm with the given ID, which is reached through the configured managers.
+func (room *Effects) SwarmForMove(swarmID string) MoveSwarm {
 	managers := lists.Map(room.Reach.Managers(""), func(name string) ports.Manager { return ports.Manager{Name: name} })
-	return Side{room, ports.Shape{SwarmID: swarmID, Through: managers}}
+	return MoveSwarm{room, ports.Shape{SwarmID: swarmID, Through: managers}}
 }
 
 const (
@@ -43,7 +43,7 @@ const (
 
 // callManager calls f with a client for one of the swarm's managers. While no manager responds, it retries for up to
 // leaderWaitTimeout.
-func (s Side) callManager(ctx context.Context, f func(context.Context, *engine.Client) error) error {
+func (s MoveSwarm) callManager(ctx context.Context, f func(context.Context, *engine.Client) error) error {
 	for until := time.Now().Add(leaderWaitTimeout); ; {
 		err := reach.EachManager(ctx, s.swarm, func(m ports.Manager) error {
 			return s.effects.Reach.OnEngineFor(ctx, m.Name, reach.SlowCallTimeout,
@@ -56,7 +56,7 @@ func (s Side) callManager(ctx context.Context, f func(context.Context, *engine.C
 }
 
 // moveLock stores the lock of a move in a label of the swarm, for package clusterlock.
-type moveLock struct{ Side }
+type moveLock struct{ MoveSwarm }
 
 func (l moveLock) Change(ctx context.Context, change func(string) (string, bool)) error {
 	return l.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
@@ -65,7 +65,7 @@ func (l moveLock) Change(ctx context.Context, change func(string) (string, bool)
 }
 
 // Lock takes the swarm's move lock for owner. It fails if another cut-over holds the lock.
-func (s Side) Lock(ctx context.Context, owner string) (ports.ClusterLock, error) {
+func (s MoveSwarm) Lock(ctx context.Context, owner string) (ports.ClusterLock, error) {
 	options := clusterlock.Options{Owner: owner, Run: "cut-over", Nonce: s.effects.Locks.Nonce}
 	held, err := clusterlock.Take(ctx, moveLock{s}, options)
 	if other := (*clusterlock.HeldError)(nil); errors.As(err, &other) {
@@ -76,8 +76,8 @@ func (s Side) Lock(ctx context.Context, owner string) (ports.ClusterLock, error)
 	return held, nil
 }
 
-// Record writes the record of a move to a label of the swarm, or removes the record if m is nil.
-func (s Side) Record(ctx context.Context, m *state.Move) error {
+// WriteMoveRecord writes the record of a move to a label of the swarm, or removes the record if m is nil.
+func (s MoveSwarm) WriteMoveRecord(ctx context.Context, m *state.Move) error {
 	value := ""
 	if m != nil {
 		value = m.Label()
@@ -89,7 +89,7 @@ func (s Side) Record(ctx context.Context, m *state.Move) error {
 
 // forEachService calls f concurrently for each service in list, with a client for a manager. Services that the swarm
 // does not have are skipped.
-func (s Side) forEachService(
+func (s MoveSwarm) forEachService(
 	ctx context.Context, list []state.MovedService, f func(context.Context, *engine.Client, state.MovedService) error,
 ) error {
 	return scaling.ForEachExistingService(list, func(o state.MovedService) error {
@@ -103,11 +103,11 @@ func (s Side) forEachService(
 // stopTimeout is how long the tasks and containers of a move may take to stop.
 const stopTimeout = 15 * time.Minute
 
-// Stop stops the move's services, and those of its standalone containers that are on the given nodes, and waits until
+// StopWorkloads stops the move's services, and those of its standalone containers that are on the given nodes, and waits until
 // the tasks have ended. It protects their images and volumes from pruning, and marks the services so that no other run
 // scales them up. It calls onUnsaved for each workload that may lose writes, like ports.Stop.Unsaved, and onUnprotected
 // if the protection from pruning fails.
-func (s Side) Stop(
+func (s MoveSwarm) StopWorkloads(
 	ctx context.Context, m *state.Move, nodes []string, onUnsaved func(string, error) error, onUnprotected func(error),
 ) error {
 	all := ports.Workloads{Containers: map[string][]string{}}
@@ -160,35 +160,35 @@ func (s Side) Stop(
 	return err
 }
 
-// PlaceServices sets the placement constraints of each service in the move to what constraintsOf returns for that
+// SetPlacementConstraints sets the placement constraints of each service in the move to what constraintsOf returns for that
 // service.
-func (s Side) PlaceServices(ctx context.Context, m *state.Move, constraintsOf func(state.MovedService) []string) error {
+func (s MoveSwarm) SetPlacementConstraints(ctx context.Context, m *state.Move, constraintsOf func(state.MovedService) []string) error {
 	return s.forEachService(ctx, m.Services, func(ctx context.Context, c *engine.Client, o state.MovedService) error {
-		return c.PlaceService(ctx, o.Name, constraintsOf(o))
+		return c.SetUserConstraints(ctx, o.Name, constraintsOf(o))
 	})
 }
 
-// ResetServices gives the stopped services the image references and anonymous volumes that they had on their source
+// RevertImagesAndVolumes gives the stopped services the image references and anonymous volumes that they had on their source
 // nodes.
-func (s Side) ResetServices(ctx context.Context, m *state.Move) error {
+func (s MoveSwarm) RevertImagesAndVolumes(ctx context.Context, m *state.Move) error {
 	return s.forEachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
-		return c.ResetService(ctx, o)
+		return c.ResetMovedService(ctx, o)
 	})
 }
 
-// NameServices gives each stopped service the hostname under which its data on the given nodes was written, if the data
+// SetServiceHostnames gives each stopped service the hostname under which its data on the given nodes was written, if the data
 // depends on the hostname.
-func (s Side) NameServices(ctx context.Context, m *state.Move, nodes []string) error {
+func (s MoveSwarm) SetServiceHostnames(ctx context.Context, m *state.Move, nodes []string) error {
 	return s.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
 		c.Hostnames = s.effects.Reach.HostnameSearchOn(nodes...)
-		return c.NameServices(ctx, lists.Map(m.Stopped(), func(o state.MovedService) string { return o.Name }))
+		return c.MatchServiceHostnamesToData(ctx, lists.Map(m.Stopped(), func(o state.MovedService) string { return o.Name }))
 	})
 }
 
 // StartServices scales the stopped services back up, each on the node that holds its data. The map homes gives that
 // node's ID for the name of each source node. A second call removes the temporary placement constraints from the
 // services that run.
-func (s Side) StartServices(ctx context.Context, m *state.Move, homes map[string]string) error {
+func (s MoveSwarm) StartServices(ctx context.Context, m *state.Move, homes map[string]string) error {
 	return s.forEachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
 		return c.ReleaseService(ctx, o.Name, o.Scale, state.Home(homes[o.Home]))
 	})
@@ -196,7 +196,7 @@ func (s Side) StartServices(ctx context.Context, m *state.Move, homes map[string
 
 // SetAvailability sets a node's availability, such as "active" or "drain". A node that the swarm does not have is no
 // error.
-func (s Side) SetAvailability(ctx context.Context, nodeID, availability string) error {
+func (s MoveSwarm) SetAvailability(ctx context.Context, nodeID, availability string) error {
 	err := s.callManager(ctx, func(ctx context.Context, c *engine.Client) error {
 		return c.UpdateNode(ctx, nodeID, engine.NodeChange{Availability: &availability})
 	})
@@ -208,10 +208,10 @@ func (s Side) SetAvailability(ctx context.Context, nodeID, availability string) 
 
 // forEachSourceNode calls f concurrently for each source node that has standalone containers in the move, with a client
 // for that node and its containers.
-func (s Side) forEachSourceNode(
+func (s MoveSwarm) forEachSourceNode(
 	ctx context.Context, m *state.Move, f func(context.Context, *engine.Client, []state.MovedContainer) error,
 ) error {
-	byNode := words.Alike(m.Containers, func(c state.MovedContainer) string { return c.Node })
+	byNode := words.GroupBy(m.Containers, func(c state.MovedContainer) string { return c.Node })
 	return errors.Join(parallel.Map(byNode, reach.MaxConcurrentNodes, func(list []state.MovedContainer) error {
 		return s.effects.Reach.OnEngineFor(ctx, list[0].Node, stopTimeout,
 			func(ctx context.Context, c *engine.Client) error { return f(ctx, c, list) })
@@ -222,9 +222,9 @@ func containerNames(list []state.MovedContainer) []string {
 	return lists.Map(list, func(c state.MovedContainer) string { return c.Name })
 }
 
-// ReadContainers reads the restart policy of each standalone container in the move from its engine, and stores the
+// ReadRestartPolicies reads the restart policy of each standalone container in the move from its engine, and stores the
 // policy in m.
-func (s Side) ReadContainers(ctx context.Context, m *state.Move) error {
+func (s MoveSwarm) ReadRestartPolicies(ctx context.Context, m *state.Move) error {
 	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		err := c.ReadRestartPolicies(ctx, list)
 		for _, read := range list {
@@ -237,9 +237,9 @@ func (s Side) ReadContainers(ctx context.Context, m *state.Move) error {
 	})
 }
 
-// HoldContainers clears the restart policies of the move's containers on the source nodes, so that they don't start
+// DisableContainerRestarts clears the restart policies of the move's containers on the source nodes, so that they don't start
 // when their host reboots.
-func (s Side) HoldContainers(ctx context.Context, m *state.Move) error {
+func (s MoveSwarm) DisableContainerRestarts(ctx context.Context, m *state.Move) error {
 	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		return c.SetRestartPolicies(ctx, list, false)
 	})
@@ -247,7 +247,7 @@ func (s Side) HoldContainers(ctx context.Context, m *state.Move) error {
 
 // StartContainers restores the restart policies of the move's containers on the source nodes, and starts those that
 // were running. A container that fails to start is no error here; the caller's wait for the containers reports it.
-func (s Side) StartContainers(ctx context.Context, m *state.Move) error {
+func (s MoveSwarm) StartContainers(ctx context.Context, m *state.Move) error {
 	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		err := c.SetRestartPolicies(ctx, list, true)
 		running := containerNames(lists.Filter(list, func(o state.MovedContainer) bool { return o.Running }))
@@ -257,25 +257,25 @@ func (s Side) StartContainers(ctx context.Context, m *state.Move) error {
 	})
 }
 
-// SetContainersAside renames the moved containers that remain on the source nodes, as a restore does with containers
+// RenameSourceContainers renames the moved containers that remain on the source nodes, as a restore does with containers
 // that it replaces. It is meant for source nodes that stay in use.
-func (s Side) SetContainersAside(ctx context.Context, m *state.Move) error {
+func (s MoveSwarm) RenameSourceContainers(ctx context.Context, m *state.Move) error {
 	return s.forEachSourceNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
-		return c.SetContainersAside(ctx, lists.Filter(list, func(o state.MovedContainer) bool { return o.IsHeld }), m.ID)
+		return c.StopAndRenameContainers(ctx, lists.Filter(list, func(o state.MovedContainer) bool { return o.IsHeld }), m.ID)
 	})
 }
 
-// Running returns the containers that are running on a node.
-func (s Side) Running(ctx context.Context, node string) (list []state.Container, err error) {
+// RunningContainers returns the containers that are running on a node.
+func (s MoveSwarm) RunningContainers(ctx context.Context, node string) (list []state.Container, err error) {
 	return reach.QueryEngine(ctx, s.effects.Reach, node, reach.SlowCallTimeout, (*engine.Client).Running)
 }
 
-// Vacate removes the containers that the move has restored on a target node. If the whole swarm was being moved, the
+// ClearTargetNode removes the containers that the move has restored on a target node. If the whole swarm was being moved, the
 // node also leaves the new swarm, and the call waits for the node's tasks to end.
-func (s Side) Vacate(ctx context.Context, m *state.Move, at ports.Shape) error {
+func (s MoveSwarm) ClearTargetNode(ctx context.Context, m *state.Move, at ports.Shape) error {
 	successors := m.Successors()
 	err := s.effects.Scaling.OnEngineAfterGuardCheck(ctx, at, func(ctx context.Context, c *engine.Client) error {
-		return c.RemoveRestored(ctx, lists.Filter(m.Containers, func(o state.MovedContainer) bool {
+		return c.RemoveRestoredContainers(ctx, lists.Filter(m.Containers, func(o state.MovedContainer) bool {
 			return o.IsHeld && successors[o.Node] == at.Node
 		}))
 	})

@@ -27,13 +27,13 @@ func (room *Effects) WriteRecordCopy(ctx context.Context, cluster string, seen s
 	}
 	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
 	defer cancel()
-	return h.WriteRecordCopy(ctx, cluster, seen.MachineID, text)
+	return h.WriteStateRecordCopy(ctx, cluster, seen.MachineID, text)
 }
 
-// ForceTasks restarts all tasks of a service in the observed swarm, as "docker service update --force" does.
-func (room *Effects) ForceTasks(ctx context.Context, seen *state.State, service string) error {
+// RestartServiceTasks restarts all tasks of a service in the observed swarm, as "docker service update --force" does.
+func (room *Effects) RestartServiceTasks(ctx context.Context, seen *state.State, service string) error {
 	return room.callManagerOfObservedSwarm(ctx, seen, func(ctx context.Context, c *engine.Client) error {
-		_, err := c.AdaptService(ctx, service, engine.Adaptation{Restart: true})
+		_, err := c.AdaptService(ctx, service, engine.ServiceChanges{Restart: true})
 		return err
 	})
 }
@@ -51,5 +51,5 @@ func (room *Effects) callManagerOfObservedSwarm(
 	}
 	ctx, cancel := context.WithTimeout(ctx, reach.CallTimeout)
 	defer cancel()
-	return Side{room, swarm}.callManager(ctx, call)
+	return MoveSwarm{room, swarm}.callManager(ctx, call)
 }

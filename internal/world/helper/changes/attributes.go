@@ -15,8 +15,8 @@ const (
 	nfsAccessList = "system.nfs4_acl"
 )
 
-// Attributes returns the extended attributes of a file, including its ACLs.
-func Attributes(path string) (map[string][]byte, error) { return attributes(path) }
+// ExtendedAttributes returns the extended attributes of a file, including its ACLs.
+func ExtendedAttributes(path string) (map[string][]byte, error) { return attributes(path) }
 
 // SetAttributes replaces a file's extended attributes. Like restic, it skips attributes that the file system does not
 // support.

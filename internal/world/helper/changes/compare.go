@@ -93,10 +93,10 @@ func (t *Tree) HasChanged() bool { return len(t.changedEntries) > 0 }
 // source's root.
 func (t *Tree) ChangedPaths() []string { return slices.Collect(maps.Keys(t.changedEntries)) }
 
-// Step holds the options for one attempt to bring the backup of a tree to a single point in time.
-type Step struct {
-	// Into is the directory that receives the copies of changed files. If Into is "", the tree is only compared.
-	Into string
+// CompareOptions holds the options for one attempt to bring the backup of a tree to a single point in time.
+type CompareOptions struct {
+	// CopiesDir is the directory that receives the copies of changed files. If Into is "", the tree is only compared.
+	CopiesDir string
 	// IsPaused reports that the containers that write to the tree were paused before this attempt began.
 	IsPaused bool
 }
@@ -104,15 +104,15 @@ type Step struct {
 // ErrCopyFailed reports that a changed file can't be copied. The data that restic has already read remain usable.
 var ErrCopyFailed = errors.New("its changed files can't be set aside")
 
-// Settle reports whether the files that restic has read, together with the copies of changed files, show the tree at a
+// CompareAndCopyChanges reports whether the files that restic has read, together with the copies of changed files, show the tree at a
 // single point in time. If the tree has changed again and options.Into is set, Settle copies the newly changed files.
-func (t *Tree) Settle(ctx context.Context, options Step) (isConsistent bool, _ error) {
+func (t *Tree) CompareAndCopyChanges(ctx context.Context, options CompareOptions) (isConsistent bool, _ error) {
 	began := time.Now()
 	isSame, err := t.walkAndCompare()
 	if isSame || err != nil {
 		return isSame, err
 	}
-	if options.Into == "" {
+	if options.CopiesDir == "" {
 		return false, nil
 	}
 	if !options.IsPaused {
@@ -135,7 +135,7 @@ func (t *Tree) Settle(ctx context.Context, options Step) (isConsistent bool, _ e
 
 // copyChangedEntries copies the changed entries that have no current copy, and deletes outdated copies. It reports
 // whether all of the files stayed unchanged while they were copied.
-func (t *Tree) copyChangedEntries(ctx context.Context, options Step) (isUntouched bool, err error) {
+func (t *Tree) copyChangedEntries(ctx context.Context, options CompareOptions) (isUntouched bool, err error) {
 	former := t.copiedEntries
 	t.copiedEntries = map[string]*changedEntry{}
 	t.allChangesCopied = false
@@ -144,7 +144,7 @@ func (t *Tree) copyChangedEntries(ctx context.Context, options Step) (isUntouche
 		if now := t.changedEntries[name]; now != nil && now.fingerprint == e.fingerprint {
 			t.copiedEntries[name] = e
 		} else if e.Copy != "" {
-			_ = os.Remove(path.Join(options.Into, e.Copy)) // The whole directory is removed at the end anyway.
+			_ = os.Remove(path.Join(options.CopiesDir, e.Copy)) // The whole directory is removed at the end anyway.
 		}
 	}
 	for name, e := range t.changedEntries {
@@ -165,7 +165,7 @@ func (t *Tree) copyChangedEntries(ctx context.Context, options Step) (isUntouche
 
 // captureEntry fills in an entry's metadata, and copies the content of a regular file. It reports whether the file
 // still has the state that the walk saw.
-func (t *Tree) captureEntry(ctx context.Context, e *changedEntry, options Step) (isSame bool, err error) {
+func (t *Tree) captureEntry(ctx context.Context, e *changedEntry, options CompareOptions) (isSame bool, err error) {
 	info, err := t.root.Lstat(e.Path)
 	if err != nil {
 		return false, err
@@ -207,7 +207,7 @@ const copyChunkSize = 32 << 20
 
 // copyFile copies a regular file into the directory options.Into, and returns the copy's file name. If the file is a
 // SQLite database that is mounted on its own, the copy also gets the transactions from the write-ahead log.
-func (t *Tree) copyFile(ctx context.Context, e *changedEntry, options Step) (name string, err error) {
+func (t *Tree) copyFile(ctx context.Context, e *changedEntry, options CompareOptions) (name string, err error) {
 	from, err := t.root.OpenFile(e.Path, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return "", err
@@ -216,10 +216,10 @@ func (t *Tree) copyFile(ctx context.Context, e *changedEntry, options Step) (nam
 	if !options.IsPaused {
 		_ = from.Sync() // A file system without fsync has no usable mmap either.
 	}
-	to, err := os.CreateTemp(options.Into, "")
+	to, err := os.CreateTemp(options.CopiesDir, "")
 	if err != nil {
 		//nolint:errorlint // a wrapped ErrNotExist would be mistaken for a source file that has vanished
-		return "", fmt.Errorf("no file can be created in %s: %v", options.Into, err)
+		return "", fmt.Errorf("no file can be created in %s: %v", options.CopiesDir, err)
 	}
 	defer func() {
 		if err == nil {
@@ -233,9 +233,9 @@ func (t *Tree) copyFile(ctx context.Context, e *changedEntry, options Step) (nam
 		return path.Base(to.Name()), err
 	}
 	needed := min(e.stat.Size, e.stat.Blocks*512)
-	if free := Free(options.Into); needed > 0 && free < needed+FreeSpaceReserve {
+	if free := FreeBytes(options.CopiesDir); needed > 0 && free < needed+FreeSpaceReserve {
 		return "", fmt.Errorf("%s has %d MB free, and %s needs %d MB there. Free some space, or exclude that file",
-			options.Into, free/1e6, e.Path, (needed+FreeSpaceReserve)/1e6)
+			options.CopiesDir, free/1e6, e.Path, (needed+FreeSpaceReserve)/1e6)
 	}
 	return path.Base(to.Name()), copySparseData(ctx, to, from, e.stat.Size)
 }
@@ -274,8 +274,8 @@ func nextDataRange(f *os.File, at, size int64) (begin, end int64) {
 	return min(begin, size), min(end, size)
 }
 
-// Free returns the number of free bytes on a directory's file system, or 0 if that number is unknown.
-func Free(dir string) int64 {
+// FreeBytes returns the number of free bytes on a directory's file system, or 0 if that number is unknown.
+func FreeBytes(dir string) int64 {
 	var st unix.Statfs_t
 	if unix.Statfs(dir, &st) != nil {
 		return 0

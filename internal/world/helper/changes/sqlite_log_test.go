@@ -11,7 +11,7 @@ import (
 )
 
 func TestTheLogOfAMountedFileIsInItsCopy(t *testing.T) {
-	host, root, step := t.TempDir(), t.TempDir(), Step{Into: t.TempDir()}
+	host, root, step := t.TempDir(), t.TempDir(), CompareOptions{CopiesDir: t.TempDir()}
 	must(t, os.WriteFile(host+"/notes.db", nil, 0o600))
 	must(t, os.Link(host+"/notes.db", root+"/app.db"))
 	client := exec.CommandContext(t.Context(), "sqlite3", "-bail", root+"/app.db")
@@ -28,7 +28,7 @@ func TestTheLogOfAMountedFileIsInItsCopy(t *testing.T) {
 		}
 	}
 	run("pragma journal_mode=wal; pragma cache_size=5; create table notes(n)")
-	tree, err := Observe(Source{Path: host + "/notes.db"})
+	tree, err := RecordBaseline(Source{Path: host + "/notes.db"})
 	must(t, err)
 	t.Cleanup(tree.Close)
 	tree.MountedSQLite = MountedSQLiteFile{Root: root, Path: "app.db"}
@@ -42,10 +42,10 @@ func TestTheLogOfAMountedFileIsInItsCopy(t *testing.T) {
 		{"delete from notes where rowid > 11; vacuum", "10"},
 	} {
 		run(c[0])
-		if isStill(t, tree, step) || !isStill(t, tree, Step{}) {
+		if isStill(t, tree, step) || !isStill(t, tree, CompareOptions{}) {
 			t.Fatalf("%s: the change is not seen, or does not end", c[0])
 		}
-		got, err := exec.Command("sqlite3", step.Into+"/"+tree.Changes()[0].Copy, "pragma integrity_check; select count(*) from notes").CombinedOutput()
+		got, err := exec.Command("sqlite3", step.CopiesDir+"/"+tree.Changes()[0].Copy, "pragma integrity_check; select count(*) from notes").CombinedOutput()
 		if err != nil || strings.TrimSpace(string(got)) != "ok\n"+c[1] {
 			t.Errorf("%s: %v: %s", c[0], err, got)
 		}
@@ -53,7 +53,7 @@ func TestTheLogOfAMountedFileIsInItsCopy(t *testing.T) {
 	for _, other := range []string{root + "/gone", host} {
 		tree.MountedSQLite.Root = other
 		run(insert + "; pragma wal_checkpoint")
-		if _, err := tree.Settle(t.Context(), step); !errors.Is(err, ErrCopyFailed) {
+		if _, err := tree.CompareAndCopyChanges(t.Context(), step); !errors.Is(err, ErrCopyFailed) {
 			t.Errorf("without the process: %v", err)
 		}
 	}

@@ -22,9 +22,9 @@ type Source struct {
 	// IsExcluded reports whether a path relative to the source's root is left out of the backup. It is called only for
 	// paths whose parent directories are included.
 	IsExcluded func(relative string) bool
-	// Apart lists the subdirectories whose content is left out, such as mount points of other file systems. The paths
+	// SkippedDirs lists the subdirectories whose content is left out, such as mount points of other file systems. The paths
 	// are relative to the source's root.
-	Apart []string
+	SkippedDirs []string
 	// OnFirstWalkFile is called for each regular file of the first walk, from several goroutines. It may be nil.
 	OnFirstWalkFile func(relative string)
 	// NewWalkCounter is called before each walk, unless it is nil. The walk calls the returned function for each
@@ -121,8 +121,8 @@ func (t *Tree) stableInode(st *unix.Stat_t) uint64 {
 	return st.Ino
 }
 
-// Observe records the baseline state of a source's files. The caller must call Flush before the files are read.
-func Observe(s Source) (*Tree, error) {
+// RecordBaseline records the baseline state of a source's files. The caller must call Flush before the files are read.
+func RecordBaseline(s Source) (*Tree, error) {
 	var rootStat unix.Stat_t
 	if err := unix.Stat(s.Path, &rootStat); err != nil {
 		return nil, fmt.Errorf("%s can't be read: %w", s.Path, err)

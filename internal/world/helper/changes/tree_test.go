@@ -21,16 +21,16 @@ func must(t *testing.T, err error) {
 // observed returns the tree of a directory, ready to be read.
 func observed(t *testing.T, dir string) *Tree {
 	t.Helper()
-	tree, err := Observe(Source{Path: dir, IsExcluded: func(name string) bool { return name == "excluded" }})
+	tree, err := RecordBaseline(Source{Path: dir, IsExcluded: func(name string) bool { return name == "excluded" }})
 	must(t, err)
 	t.Cleanup(tree.Close)
 	must(t, Flush([]*Tree{tree}))
 	return tree
 }
 
-func isStill(t *testing.T, tree *Tree, s Step) bool {
+func isStill(t *testing.T, tree *Tree, s CompareOptions) bool {
 	t.Helper()
-	is, err := tree.Settle(t.Context(), s)
+	is, err := tree.CompareAndCopyChanges(t.Context(), s)
 	must(t, err)
 	return is
 }
@@ -52,7 +52,7 @@ func TestWhichWritesAreChanges(t *testing.T) {
 		must(t, os.WriteFile(dir+"/"+c.name, []byte("line\n"), 0o600))
 		tree := observed(t, dir)
 		must(t, os.WriteFile(dir+"/"+c.name, []byte(c.after), 0o600))
-		if isStill(t, tree, Step{}) == c.isChange {
+		if isStill(t, tree, CompareOptions{}) == c.isChange {
 			t.Errorf("%+v", c)
 		}
 	}
@@ -71,9 +71,9 @@ func TestWritesThroughMmapAreSeen(t *testing.T) {
 	defer func() { _ = syscall.Munmap(page) }()
 
 	page[0]++
-	tree, aside := observed(t, dir), Step{Into: t.TempDir()}
+	tree, aside := observed(t, dir), CompareOptions{CopiesDir: t.TempDir()}
 	page[0]++
-	if isStill(t, tree, Step{}) {
+	if isStill(t, tree, CompareOptions{}) {
 		t.Fatal("a write to a page that was dirty before the flush is no change")
 	}
 	if list := tree.Changes(); len(list) != 1 || !list[0].IsStale {
@@ -81,7 +81,7 @@ func TestWritesThroughMmapAreSeen(t *testing.T) {
 	}
 	isStill(t, tree, aside)
 	page[0]++
-	if isStill(t, tree, Step{}) {
+	if isStill(t, tree, CompareOptions{}) {
 		t.Fatal("a write after the copy is no change")
 	}
 	if aside.IsPaused = true; !isStill(t, tree, aside) {
@@ -90,7 +90,7 @@ func TestWritesThroughMmapAreSeen(t *testing.T) {
 	if !tree.HasChanged() {
 		t.Error("a tree at rest no longer counts as changed, so a pause that ends early would not mark it")
 	}
-	if content, _ := os.ReadFile(aside.Into + "/" + tree.Changes()[0].Copy); !bytes.Equal(content, page) {
+	if content, _ := os.ReadFile(aside.CopiesDir + "/" + tree.Changes()[0].Copy); !bytes.Equal(content, page) {
 		t.Error("the copy is not the last")
 	}
 }
@@ -109,10 +109,10 @@ func TestACopyThatFailsLeavesWhatWasRead(t *testing.T) {
 	must(t, os.WriteFile(dir+"/new", []byte("new"), 0o600))
 	late, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := tree.Settle(late, Step{Into: t.TempDir()}); !errors.Is(err, ErrCopyFailed) {
+	if _, err := tree.CompareAndCopyChanges(late, CompareOptions{CopiesDir: t.TempDir()}); !errors.Is(err, ErrCopyFailed) {
 		t.Fatal(err)
 	}
-	if list := tree.Changes(); len(list) != 1 || !list[0].IsStale || isStill(t, tree, Step{}) {
+	if list := tree.Changes(); len(list) != 1 || !list[0].IsStale || isStill(t, tree, CompareOptions{}) {
 		t.Errorf("%+v", list)
 	}
 }
@@ -122,7 +122,7 @@ func TestADirectoryThatIsRemovedIsAnError(t *testing.T) {
 	must(t, os.Mkdir(dir, 0o700))
 	tree := observed(t, dir)
 	must(t, errors.Join(os.Rename(dir, dir+".old"), os.Mkdir(dir, 0o700)))
-	if _, err := tree.Settle(t.Context(), Step{}); err == nil || !strings.Contains(err.Error(), "was removed") {
+	if _, err := tree.CompareAndCopyChanges(t.Context(), CompareOptions{}); err == nil || !strings.Contains(err.Error(), "was removed") {
 		t.Error(err)
 	}
 }
@@ -137,7 +137,7 @@ func TestAJournalIsAsNewAsTheFilesBesideIt(t *testing.T) {
 	write("one")
 	tree := observed(t, dir)
 	write("one, two")
-	isStill(t, tree, Step{Into: t.TempDir()})
+	isStill(t, tree, CompareOptions{CopiesDir: t.TempDir()})
 	var names []string
 	for _, e := range tree.Changes() {
 		names = append(names, e.Path)

@@ -152,7 +152,7 @@ func (t *Tree) readDirectory(dir string) (l directoryListing, subdirs []string, 
 		if t.excludes(relative) {
 			continue
 		}
-		if slices.Contains(t.Apart, relative) { // A stat could hang here, because the mount's file server may be gone.
+		if slices.Contains(t.SkippedDirs, relative) { // A stat could hang here, because the mount's file server may be gone.
 			l.names = append(l.names, name)
 			continue
 		}

@@ -175,7 +175,7 @@ func (s AdvanceCopies) Prepare(attempt string, requests []Copy, isLast bool) (pr
 		}
 	}
 	for disk, size := range needed {
-		if free := changes.Free(disk); free < size {
+		if free := changes.FreeBytes(disk); free < size {
 			return nil, fmt.Errorf("%s has %s free, and the data needs %s. Free space there",
 				disk, words.DecimalSize(free), words.DecimalSize(size))
 		}

@@ -67,7 +67,7 @@ func (h Host) BeginRestores(attempt string, places []Place) (begun []Place, err 
 		}
 		mount := h.Mounts.mountPointOf(p.Path)
 		sum := needed[mount] + p.Bytes
-		if sum+min(sum/4, maxFreeSpaceReserve) > changes.Free(nearestExistingAncestor(p.Path)) {
+		if sum+min(sum/4, maxFreeSpaceReserve) > changes.FreeBytes(nearestExistingAncestor(p.Path)) {
 			continue
 		}
 		key := [2]string{mount, cmp.Or(p.Snapshot, p.ID)}

@@ -13,15 +13,15 @@ type Act string
 
 // Each of these operations calls the corresponding method of Host or AdvanceCopies.
 const (
-	Begin Act = "begin"
-	Lay   Act = "lay"
-	Fill  Act = "fill"
+	BeginRestores             Act = "begin"
+	MoveUnpackedNextToTargets Act = "lay"
+	FillEmptyTargets          Act = "fill"
 
-	KeepCopies    Act = "keep-copies"
-	PrepareCopies Act = "prepare-copies"
-	BuildCopy     Act = "build-copy" // The protocol of package staging follows this request.
-	FinishCopies  Act = "finish-copies"
-	AdoptCopies   Act = "adopt-copies"
+	RemoveOtherCopies      Act = "keep-copies"
+	PrepareCopies          Act = "prepare-copies"
+	BuildCopy              Act = "build-copy" // The protocol of package staging follows this request.
+	FinishCopies           Act = "finish-copies"
+	MoveCopiesIntoRestores Act = "adopt-copies"
 )
 
 // Request is the JSON document that "host-helper fill" reads from its standard input.
@@ -44,20 +44,20 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 		return err
 	}
 	h := Host{StateDir: q.Dir}
-	if slices.Contains([]Act{Begin, Fill, PrepareCopies, AdoptCopies}, q.Act) {
+	if slices.Contains([]Act{BeginRestores, FillEmptyTargets, PrepareCopies, MoveCopiesIntoRestores}, q.Act) {
 		if h.Mounts, err = ReadMounts(); err != nil {
 			return fmt.Errorf("the host's mounts are not known: %w", err)
 		}
 	}
 	var result any
 	switch copies := (AdvanceCopies{Host: h, Cluster: q.Cluster}); q.Act {
-	case Begin:
+	case BeginRestores:
 		result, err = h.BeginRestores(q.Attempt, q.Places)
-	case Lay:
+	case MoveUnpackedNextToTargets:
 		result, err = h.MoveUnpackedNextToTargets(q.Attempt, q.Places, q.Whole)
-	case Fill:
+	case FillEmptyTargets:
 		result, err = h.FillEmptyTargets(q.Places)
-	case KeepCopies:
+	case RemoveOtherCopies:
 		err = copies.RemoveAllExcept(q.Copies)
 	case PrepareCopies:
 		result, err = copies.Prepare(q.Attempt, q.Copies, q.IsLast)
@@ -65,7 +65,7 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 		return copies.Build(q.Copies[0], in, out)
 	case FinishCopies:
 		err = copies.Finish(q.Copies)
-	case AdoptCopies:
+	case MoveCopiesIntoRestores:
 		result, err = copies.MoveIntoRestores(q.Copies)
 	default:
 		err = fmt.Errorf("%q is not a stage of a restore", q.Act)

@@ -21,19 +21,19 @@ import (
 
 // These constants extend restic's REST protocol between a host and requeen.
 const (
-	// LinkHeader is the request header that asks for a signed URL. requeen returns the URL as a temporary redirect.
-	LinkHeader = "Requeen-Link"
-	// FetchedPath is the endpoint for progress reports. The "bytes" parameter of a POST is the amount that the host has
+	// SignedURLHeader is the request header that asks for a signed URL. requeen returns the URL as a temporary redirect.
+	SignedURLHeader = "Requeen-Link"
+	// FetchedBytesEndpoint is the endpoint for progress reports. The "bytes" parameter of a POST is the amount that the host has
 	// fetched from signed URLs since its last report.
-	FetchedPath = "/fetched"
-	// AuthoritiesPath is the endpoint that returns, as PEM, the CA certificates that requeen trusts for the storage in
+	FetchedBytesEndpoint = "/fetched"
+	// CACertificatesEndpoint is the endpoint that returns, as PEM, the CA certificates that requeen trusts for the storage in
 	// addition to the system's.
-	AuthoritiesPath = "/authorities"
+	CACertificatesEndpoint = "/authorities"
 )
 
-// Run runs restic against the repository that requeen serves at the other end of conn. If conn closes, restic is
+// RunRestic runs restic against the repository that requeen serves at the other end of conn. If conn closes, restic is
 // killed.
-func Run(ctx context.Context, conn io.ReadWriter, output io.Writer, restic string, args ...string) error {
+func RunRestic(ctx context.Context, conn io.ReadWriter, output io.Writer, restic string, args ...string) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")

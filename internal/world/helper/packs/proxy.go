@@ -128,7 +128,7 @@ func (p *proxy) forwardToRequeen(r *http.Request, rangeHeader string, acceptsSig
 		q.Header.Set("Range", rangeHeader)
 	}
 	if acceptsSignedURL {
-		q.Header.Set(LinkHeader, "1")
+		q.Header.Set(SignedURLHeader, "1")
 	}
 	return p.requeenTransport.RoundTrip(q)
 }
@@ -204,7 +204,7 @@ func (p *proxy) certificateAuthorities(ctx context.Context) *x509.CertPool {
 	if err != nil {
 		pool = x509.NewCertPool()
 	}
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://requeen"+AuthoritiesPath, nil)
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://requeen"+CACertificatesEndpoint, nil)
 	if err != nil {
 		return pool
 	}
@@ -241,7 +241,7 @@ func (p *proxy) reportFetchedBytes(ctx context.Context) {
 	if bytes == 0 {
 		return
 	}
-	url := fmt.Sprintf("http://requeen%s?bytes=%d", FetchedPath, bytes)
+	url := fmt.Sprintf("http://requeen%s?bytes=%d", FetchedBytesEndpoint, bytes)
 	q, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
 	if err != nil {
 		return

@@ -168,8 +168,8 @@ func (m *merge) planMove(mv move) error {
 	}
 	for _, root := range []*os.Root{m.stagingRoot, m.targetRoot} {
 		var head bytes.Buffer
-		_ = copyFile(&head, root, mv.name, database.HeadSize) // A missing or short file is not a database.
-		if _, is := database.SQLitePart(mv.name, head.Bytes()); is {
+		_ = copyFile(&head, root, mv.name, database.FileHeaderSize) // A missing or short file is not a database.
+		if _, is := database.IsSQLiteDatabaseOrLog(mv.name, head.Bytes()); is {
 			m.answer.Database = mv.name
 			return fmt.Errorf("%s is a file of a SQLite database", target)
 		}

@@ -115,7 +115,7 @@ func (p *restoreTarget) createStagingDir() (string, error) {
 	if _, err := p.removeStagingDirs(); err != nil {
 		return "", err
 	}
-	if free := changes.Free(p.workRoot.Name()); free < p.Bytes {
+	if free := changes.FreeBytes(p.workRoot.Name()); free < p.Bytes {
 		return "", fmt.Errorf("%s are free in %s, and the files need %s",
 			words.DecimalSize(free), p.workRoot.Name(), words.DecimalSize(p.Bytes))
 	}

@@ -14,9 +14,9 @@ type Act string
 // Begin creates the staging directory, and the caller then unpacks the files into it. Finish moves the files into the
 // restore target.
 const (
-	Begin  Act = "begin"
-	Finish Act = "finish"
-	Drop   Act = "drop" // Drop removes the staging directory without restoring anything.
+	Begin              Act = "begin"
+	Finish             Act = "finish"
+	DiscardStagedFiles Act = "drop" // Drop removes the staging directory without restoring anything.
 )
 
 // Request is the JSON document that "host-helper put-back" reads from its standard input. The caller must hold the
@@ -79,7 +79,7 @@ func (q Request) Do(mounts fill.Mounts) (a Answer, err error) {
 		return a, err
 	case Finish:
 		a, err = p.mergeStagedFiles()
-	case Drop:
+	case DiscardStagedFiles:
 	default:
 		return a, fmt.Errorf("%q is not a stage of a restore", q.Act)
 	}

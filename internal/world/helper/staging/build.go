@@ -41,7 +41,7 @@ type build struct {
 	// claimedInodes holds the hard-linked inodes that already serve as a file of the tree.
 	claimedInodes map[uint64]bool
 	missingChunks map[ChunkID][]missingChunkLocation
-	transfer      Transfer
+	transfer      TransferStats
 }
 
 // fileBatch is a group of files from one directory, which one worker processes.

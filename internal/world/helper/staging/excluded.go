@@ -98,7 +98,7 @@ func (s *Swap) walkExcluded(dir string, visit func(name string, isDir bool) erro
 // mustCarryOver reports whether an entry of the old tree must be carried over to the restored tree. A database's
 // journal and similar files follow the decision for the main database file.
 func (s *Swap) mustCarryOver(name string, isDir bool) bool {
-	file, isSideFile := database.MainFile(name)
+	file, isSideFile := database.DatabaseOfAuxiliaryFile(name)
 	if isSideFile && !isDir && s.hasFileInEitherTree(file) {
 		name = file
 	}
@@ -142,7 +142,7 @@ func (s *Swap) belongsToReplacedDatabase(name string, isDir bool) bool {
 func (s *Swap) replacedWorkingFiles(dir string) []*regexp.Regexp {
 	patterns, isKnown := s.workingFilePatterns[dir]
 	if !isKnown {
-		patterns = database.WorkingFiles(func(sign string) bool {
+		patterns = database.WorkingFilePatterns(func(sign string) bool {
 			sign = path.Join(dir, sign)
 			isOld, isRestored := lstatOrNil(s.old, sign) != nil, lstatOrNil(s.restored, sign) != nil
 			if isOld && isRestored {
@@ -155,10 +155,10 @@ func (s *Swap) replacedWorkingFiles(dir string) []*regexp.Regexp {
 	return patterns
 }
 
-// Prepare runs before the trees are swapped, and changes only the restored tree. It fails if an excluded entry could
+// PrepareCarryOver runs before the trees are swapped, and changes only the restored tree. It fails if an excluded entry could
 // not be carried over. If a database file is excluded, Prepare removes its journal files from the restored tree,
 // because they are older than the database.
-func (s *Swap) Prepare() error {
+func (s *Swap) PrepareCarryOver() error {
 	top := lstatOrNil(s.restored, ".")
 	if top == nil {
 		return errors.New("the unpacked data is gone")
@@ -176,7 +176,7 @@ func (s *Swap) Prepare() error {
 			return nil
 		}
 		var err error
-		for _, suffix := range database.SideFiles {
+		for _, suffix := range database.AuxiliaryFileSuffixes {
 			if hasRegularFile(s.restored, name+suffix) && !hasRegularFile(s.restored, name) {
 				err = errors.Join(err, s.restored.Remove(name+suffix), changes.FlushDirectory(s.restored))
 			}
@@ -187,9 +187,9 @@ func (s *Swap) Prepare() error {
 
 func sysStat(info fs.FileInfo) *syscall.Stat_t { return info.Sys().(*syscall.Stat_t) }
 
-// Keep runs after the trees are swapped, and moves the excluded entries from the old tree into the restored one. It can
+// CarryOverExcluded runs after the trees are swapped, and moves the excluded entries from the old tree into the restored one. It can
 // be interrupted and repeated.
-func (s *Swap) Keep() error {
+func (s *Swap) CarryOverExcluded() error {
 	if s.restored == nil {
 		return errors.New("the restored data is gone")
 	}
@@ -246,7 +246,7 @@ func cloneEmptyDirectory(old, restored directory, name string) error {
 		return err
 	}
 	f := File{Mode: info.Mode(), UID: sysStat(info).Uid, GID: sysStat(info).Gid, Modified: info.ModTime()}
-	if f.Attributes, err = changes.Attributes(path.Join(old.Name(), name)); err != nil {
+	if f.Attributes, err = changes.ExtendedAttributes(path.Join(old.Name(), name)); err != nil {
 		return err
 	}
 	_ = restored.Remove(unnamed) // An interrupted attempt may have left this directory.

@@ -80,9 +80,9 @@ func isSQLite(dir directory, name string) bool {
 		return false
 	}
 	defer func() { _ = file.Close() }()
-	head := make([]byte, database.HeadSize)
+	head := make([]byte, database.FileHeaderSize)
 	n, _ := file.Read(head) // A short file is not a database.
-	_, is := database.SQLitePart(name, head[:n])
+	_, is := database.IsSQLiteDatabaseOrLog(name, head[:n])
 	return is
 }
 
@@ -129,16 +129,16 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 func readAndVerifyChunk(file *os.File, offset int64, c Chunk, buffer *[]byte) bool {
 	*buffer = slices.Grow((*buffer)[:0], int(c.Size))[:c.Size]
 	_, err := file.ReadAt(*buffer, offset)
-	return err == nil && IDOf(*buffer) == c.ID
+	return err == nil && ChunkIDOf(*buffer) == c.ID
 }
 
 // zeroChunkID returns the ID of the all-zero chunk into which restic divides the holes of sparse files.
-var zeroChunkID = sync.OnceValue(func() ChunkID { return IDOf(make([]byte, 512<<10)) })
+var zeroChunkID = sync.OnceValue(func() ChunkID { return ChunkIDOf(make([]byte, 512<<10)) })
 
 // maxFreeSpaceReserve caps the number of bytes that a build must leave free for the running applications.
 const maxFreeSpaceReserve = 200 << 20
 
-// checkFreeSpace returns a NoRoomError if the disk has too little free space for the files in the batches. It also
+// checkFreeSpace returns a NoSpaceError if the disk has too little free space for the files in the batches. It also
 // counts these files in b.transfer.
 func (b *build) checkFreeSpace(batches []fileBatch) error {
 	var needed int64
@@ -157,8 +157,8 @@ func (b *build) checkFreeSpace(batches []fileBatch) error {
 		return true, nil
 	})
 	needed += min(needed/4, maxFreeSpaceReserve)
-	if free := changes.Free(b.stagingPath); err == nil && free < needed {
-		return &NoRoomError{fmt.Sprintf("%s has %s free, and the files that differ from the backup need %s",
+	if free := changes.FreeBytes(b.stagingPath); err == nil && free < needed {
+		return &NoSpaceError{fmt.Sprintf("%s has %s free, and the files that differ from the backup need %s",
 			path.Dir(b.stagingPath), words.DecimalSize(free), words.DecimalSize(needed))}
 	}
 	return err
@@ -245,7 +245,7 @@ func (b *build) fetchMissingChunks() error {
 		if err := b.requeen.decoder.Decode(&content); err != nil {
 			return err
 		}
-		id := IDOf(content)
+		id := ChunkIDOf(content)
 		if b.missingChunks[id] == nil {
 			return errors.New("a received chunk does not match the requested one")
 		}

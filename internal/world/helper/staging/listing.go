@@ -67,8 +67,8 @@ type Chunk struct {
 // ChunkID is the SHA-256 digest of a chunk's content, as 32 raw bytes.
 type ChunkID string
 
-// IDOf returns the ID of the chunk that has the given content.
-func IDOf(content []byte) ChunkID {
+// ChunkIDOf returns the ID of the chunk that has the given content.
+func ChunkIDOf(content []byte) ChunkID {
 	sum := sha256.Sum256(content)
 	return ChunkID(sum[:])
 }

@@ -37,7 +37,7 @@ func (f *File) matchesStat(st *unix.Stat_t) bool {
 }
 
 func (f *File) matchesExtendedAttributes(dir directory) bool {
-	present, err := changes.Attributes(path.Join(dir.Name(), f.Name))
+	present, err := changes.ExtendedAttributes(path.Join(dir.Name(), f.Name))
 	wanted := maps.Clone(f.Attributes)
 	delete(present, changes.SELinuxLabel)
 	delete(wanted, changes.SELinuxLabel)

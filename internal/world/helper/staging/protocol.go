@@ -34,8 +34,8 @@ type Request struct {
 	IsFile bool
 }
 
-// Transfer counts the files that a build had to write, and the bytes that it had to fetch for them.
-type Transfer struct{ Files, Bytes int64 }
+// TransferStats counts the files that a build had to write, and the bytes that it had to fetch for them.
+type TransferStats struct{ Files, Bytes int64 }
 
 // Source provides the listing and the content of a directory tree in a backup.
 type Source interface {
@@ -47,10 +47,10 @@ type Source interface {
 	Fetch(ctx context.Context, ids []ChunkID, send func(content []byte) error) error
 }
 
-// NoRoomError reports that the disk has too little free space for the files that differ from the backup.
-type NoRoomError struct{ Text string }
+// NoSpaceError reports that the disk has too little free space for the files that differ from the backup.
+type NoSpaceError struct{ Text string }
 
-func (e *NoRoomError) Error() string { return e.Text }
+func (e *NoSpaceError) Error() string { return e.Text }
 
 // helperMessage is a progress report, a request for data or the final result, which the helper on the host sends to
 // requeen.
@@ -64,7 +64,7 @@ type helperMessage struct {
 
 	// IsLast marks the final message, which carries the result of the build.
 	IsLast    bool
-	Transfer  Transfer
+	Transfer  TransferStats
 	Failure   string
 	LacksRoom bool
 }
@@ -76,19 +76,19 @@ const (
 	bufferSize       = 256 << 10
 )
 
-// ErrEnded reports that the helper on the host exited before the build was complete.
-var ErrEnded = errors.New("the helper has ended")
+// ErrHelperExited reports that the helper on the host exited before the build was complete.
+var ErrHelperExited = errors.New("the helper has ended")
 
 // Build asks the helper at the other end of a connection to build a staged tree, and supplies the listing and the
 // chunks that the helper requests from source.
 func Build(
 	ctx context.Context, q Request, source Source, answers io.Reader, requests io.Writer, progress func(bytes int64),
-) (none Transfer, _ error) {
+) (none TransferStats, _ error) {
 	in := bufio.NewReader(answers)
 	for line := ""; !strings.HasSuffix(line, protocolGreeting); {
 		var err error
 		if line, err = in.ReadString('\n'); err != nil {
-			return none, ErrEnded
+			return none, ErrHelperExited
 		}
 	}
 	// The helper's messages need their own goroutine: the helper reports progress while it receives chunks, and closes
@@ -117,9 +117,9 @@ func Build(
 		}
 		switch m, isOpen := <-messages; {
 		case !isOpen:
-			return none, ErrEnded
+			return none, ErrHelperExited
 		case m.LacksRoom:
-			return none, &NoRoomError{m.Failure}
+			return none, &NoSpaceError{m.Failure}
 		case m.Failure != "":
 			return none, errors.New(m.Failure)
 		case m.IsLast:
@@ -177,5 +177,5 @@ func Serve(stagingDir, liveDir string, in io.Reader, out io.Writer) error {
 
 // isOutOfSpace reports whether a build has failed because the disk is full or a quota is exceeded.
 func isOutOfSpace(err error) bool {
-	return errors.As(err, new(*NoRoomError)) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+	return errors.As(err, new(*NoSpaceError)) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

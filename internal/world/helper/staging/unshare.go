@@ -11,10 +11,10 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// Unshare implements "host-helper unshare". After the restored tree has replaced the old one, it removes from the old
+// RemoveSharedHardLinks implements "host-helper unshare". After the restored tree has replaced the old one, it removes from the old
 // tree the files that are hard-linked with the restored tree, because the application's next writes
 // would change both. The files that differed remain.
-func Unshare(oldTree, restoredTree string) error {
+func RemoveSharedHardLinks(oldTree, restoredTree string) error {
 	if !changes.IsOnLocalFileSystem(restoredTree) { // Builds create hard links only on local file systems.
 		return nil
 	}

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Accepted describes a successful SSH login, with the aliases of ssh's configuration resolved.
-type Accepted struct {
+// AcceptedLogin describes a successful SSH login, with the aliases of ssh's configuration resolved.
+type AcceptedLogin struct {
 	Host, User string
 	Port       int
 	// HostKey is the key type and the public key from the known_hosts line by which ssh recognized the server.
@@ -31,9 +31,9 @@ var (
 // arrive later.
 const maxLogDelay = time.Second
 
-// Accepted returns the host, user, port and host key with which ssh has logged in. Call it only after the subsystem has
+// AcceptedLogin returns the host, user, port and host key with which ssh has logged in. Call it only after the subsystem has
 // answered.
-func (s *Subsystem) Accepted() (Accepted, error) {
+func (s *Subsystem) AcceptedLogin() (AcceptedLogin, error) {
 	deadline := time.Now().Add(maxLogDelay)
 	for !strings.Contains(s.stderrLog.String(), "Sending subsystem") && time.Now().Before(deadline) {
 		time.Sleep(maxLogDelay / 100)
@@ -41,18 +41,18 @@ func (s *Subsystem) Accepted() (Accepted, error) {
 	return parseAcceptedLogin(s.stderrLog.String())
 }
 
-func parseAcceptedLogin(log string) (Accepted, error) {
+func parseAcceptedLogin(log string) (AcceptedLogin, error) {
 	logins, keys := loginLogPattern.FindAllStringSubmatch(log, -1), hostKeyLogPattern.FindAllStringSubmatch(log, -1)
 	if len(logins) == 0 || len(keys) == 0 {
-		return Accepted{}, errors.New("ssh did not report which line of known_hosts matched the server")
+		return AcceptedLogin{}, errors.New("ssh did not report which line of known_hosts matched the server")
 	}
 	login, key := logins[len(logins)-1], keys[len(keys)-1]
-	a := Accepted{Host: login[1], User: login[3], IsCA: key[1] != ""}
+	a := AcceptedLogin{Host: login[1], User: login[3], IsCA: key[1] != ""}
 	a.Port, _ = strconv.Atoi(login[2])
 	number, _ := strconv.Atoi(key[3])
 	text, err := os.ReadFile(key[2])
 	if err != nil {
-		return Accepted{}, fmt.Errorf("the server's host key can't be read: %w", err)
+		return AcceptedLogin{}, fmt.Errorf("the server's host key can't be read: %w", err)
 	}
 	var fields []string
 	if lines := strings.Split(string(text), "\n"); number > 0 && number <= len(lines) {
@@ -60,7 +60,7 @@ func parseAcceptedLogin(log string) (Accepted, error) {
 	}
 	isLogged := func(fingerprint string) bool { return strings.Contains(log, fingerprint) }
 	if len(fields) < 3 || !slices.ContainsFunc(Fingerprints(fields[2:3]), isLogged) {
-		return Accepted{}, fmt.Errorf("line %d of %s is not the server's host key any more", number, key[2])
+		return AcceptedLogin{}, fmt.Errorf("line %d of %s is not the server's host key any more", number, key[2])
 	}
 	a.HostKey = fields[1] + " " + fields[2]
 	return a, nil

@@ -24,7 +24,7 @@ func TestBulkLogsInByItselfOrSharesTheMaster(t *testing.T) {
 	if n := logins(true); n != 0 {
 		t.Errorf("%d further logins before SeparateBulk", n)
 	}
-	h.SeparateBulk()
+	h.UseSeparateBulkConnections()
 	if ordinary, bulk := logins(false), logins(true); ordinary != 0 || bulk != 1 {
 		t.Errorf("%d logins for an ordinary command, and %d for bulk", ordinary, bulk)
 	}

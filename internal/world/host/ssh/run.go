@@ -26,7 +26,7 @@ type Command struct {
 	// Lines, which may be nil, gets each line of the standard error. Those that it takes are not kept.
 	Lines func(line string) (isTaken bool)
 	Root  bool // as root, by sudo where the target says so
-	// IsBulk marks a command that gets much input. See SeparateBulk.
+	// IsBulk marks a command that gets much input. See UseSeparateBulkConnections.
 	IsBulk bool
 }
 

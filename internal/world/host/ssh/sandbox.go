@@ -12,8 +12,8 @@ type Sandbox struct {
 
 func (s *Sandbox) runDir() string { return "/run/sandbox-" + s.ID }
 
-// Socket returns the path of the engine's socket inside the sandbox.
-func (s *Sandbox) Socket() string { return s.runDir() + "/engine.sock" }
+// EngineSocketPath returns the path of the engine's socket inside the sandbox.
+func (s *Sandbox) EngineSocketPath() string { return s.runDir() + "/engine.sock" }
 
 // enterSandboxScript enters a sandbox's namespaces and cgroup, and runs a command there. It uses paths relative to the
 // /proc directory of the sandbox's first process. That directory stays bound to the process that was checked, even if

@@ -25,7 +25,7 @@ func TestEndedSandboxNeverFallsBackToTheMachine(t *testing.T) {
 		if out, err := h.Output(t.Context(), Command{Script: "echo ran"}); err == nil || out != "" {
 			t.Errorf("%s: the command gave %q, %v", name, out, err)
 		}
-		for _, path := range []string{socket, box.Socket()} {
+		for _, path := range []string{socket, box.EngineSocketPath()} {
 			if _, err := h.DialUnix(t.Context(), path); err == nil {
 				t.Errorf("%s: %s was reached", name, path)
 			}

@@ -36,7 +36,7 @@ var ErrNotForwarded = errors.New("socket not forwarded")
 // forwarded socket, one for each path, which the master makes and which goes with it.
 func (h *Host) DialUnix(ctx context.Context, path string) (net.Conn, error) {
 	if box := h.target.Sandbox; box != nil {
-		if path != box.Socket() {
+		if path != box.EngineSocketPath() {
 			return nil, fmt.Errorf("%s is not a socket of the sandbox", path)
 		}
 		path = fmt.Sprintf("/proc/%d/root%s", box.PID, path)
