@@ -62,7 +62,7 @@ func (t *transcript) Write(data []byte) (int, error) {
 // captureRun calls command with a new app that never prompts, and returns the output, which it also writes to log.
 func (c *ciCluster) captureRun(log io.Writer, command func(*app) error) ci.Result {
 	output := &transcript{log: log}
-	a := newAppWithDependencies(c.parent.Dependencies, strings.NewReader(""), output, output)
+	a := newApp(c.parent.Dependencies, strings.NewReader(""), output, output)
 	a.Journal, a.NoInput, a.LockTimeout = c.journal, true, ciLockTimeout
 	status := a.reportResult(command(a))
 	a.Close()

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,7 +31,7 @@ func TestCommandsAreFoundByName(t *testing.T) {
 			check(cmd)
 		}
 	}
-	root := newRootCommand(newApp(nil, io.Discard, io.Discard))
+	root := newSilentRootCommand()
 	root.InitDefaultHelpCmd()
 	check(root)
 	if len(files) > 0 {

@@ -9,10 +9,18 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/requeen/requeen/docs"
+	"github.com/requeen/requeen/internal/command/operation/workspace"
 )
 
-func rootPage() *page { return pageOf(newRootCommand(newApp(nil, io.Discard, io.Discard))) }
+// newSilentRootCommand returns the tree of commands, with no input and with its output discarded.
+func newSilentRootCommand() *cobra.Command {
+	return newRootCommand(newApp(workspace.SystemDependencies(), nil, io.Discard, io.Discard))
+}
+
+func rootPage() *page { return pageOf(newSilentRootCommand()) }
 
 // TestCommandsAreWhole holds every command to what a person looks for in its
 // help.

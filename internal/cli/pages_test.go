@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -219,7 +218,7 @@ func shellBlock(t *testing.T, at, text string, run bool) {
 // parses reads a line as the program would, up to the point where it would run.
 func parses(line string, whole bool) error {
 	line, _, _ = strings.Cut(line, " > ")
-	root := newRootCommand(newApp(nil, io.Discard, io.Discard))
+	root := newSilentRootCommand()
 	root.InitDefaultHelpCmd() // which cobra puts in only when it runs
 	args := normalizeArgs(root, strings.Fields(line)[1:])
 	if err := root.PersistentFlags().Parse(nil); err != nil {

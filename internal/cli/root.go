@@ -68,11 +68,7 @@ type app struct {
 	summary summary.Summary
 }
 
-func newApp(in io.Reader, out, errOut io.Writer) *app {
-	return newAppWithDependencies(workspace.SystemDependencies(), in, out, errOut)
-}
-
-func newAppWithDependencies(dependencies workspace.Dependencies, in io.Reader, out, errOut io.Writer) *app {
+func newApp(dependencies workspace.Dependencies, in io.Reader, out, errOut io.Writer) *app {
 	ws := workspace.New(workspace.Options{Terminal: terminal.Terminal{In: in, Out: out, Err: errOut},
 		Dependencies: dependencies, Version: version, LintConfig: notify.ConfigWarnings})
 	runner := workflow.NewRunner(ws)
@@ -95,7 +91,7 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 
 // Run executes one command line with the given dependencies, and returns its exit status.
 func Run(ctx context.Context, dependencies workspace.Dependencies, args []string, in io.Reader, out, errOut io.Writer) int {
-	a := newAppWithDependencies(dependencies, in, out, errOut)
+	a := newApp(dependencies, in, out, errOut)
 	defer a.Close()
 	root := newRootCommand(a)
 	root.SetIn(in)
