@@ -20,8 +20,8 @@ func NeedsScheduleKey(b *schema.Backup, n schema.Node) bool {
 	return n.Role == schema.RoleManager || b.Applications != nil || slices.ContainsFunc(b.Data, mayBeThere)
 }
 
-// ScheduleLoginProblem returns why the scheduled runs on the host on can't log in to node, or "" if they can. Both hosts must have
-// been observed.
+// ScheduleLoginProblem returns why the scheduled runs on the host on can't log in to node, or "" if they can. Both
+// hosts must have been observed.
 func ScheduleLoginProblem(cluster, backup string, on, node *state.Host) string {
 	key, grant := on.Access.Key(cluster, backup), node.Access.Grant(cluster, backup)
 	route := key.Route(node.Name)

@@ -57,7 +57,7 @@ func (ss *Sources) inventoryNodes() (list []applications.Node) {
 // Protection describes whether and how a source that applications use is backed up.
 type Protection struct {
 	applications.Source
-	// Block is a backup block that backs up the source, and As is the source's ID in that block. Both are empty if no
+	// Block is a backup block that backs up the source, and IDInBlock is the source's ID in that block. Both are empty if no
 	// block does.
 	Block, IDInBlock string
 	// IsExcluded reports that no block backs up the source on purpose: because of a label, the attributes exclude or

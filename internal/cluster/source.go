@@ -51,15 +51,15 @@ type Source struct {
 	// ReplacedAnonymousVolume is the anonymous volume of a service that is restored to this named volume. It is nil otherwise.
 	ReplacedAnonymousVolume *state.ServiceVolume
 
-	// Users and Owned describe whose data the source holds. They are empty if the backup block has no applications
+	// Users and OwnedPaths describe whose data the source holds. They are empty if the backup block has no applications
 	// block.
 	Users
 	OwnedPaths []state.OwnedPath
 
 	// Consistency is how the source is kept consistent while it is read.
 	Consistency string // state.DataLive, DataPaused, DataQuiesced or DataCommands
-	// HasAutomaticConsistency reports that requeen chooses how to keep the source consistent: by the method of each database in it,
-	// and by pausing its users.
+	// HasAutomaticConsistency reports that requeen chooses how to keep the source consistent: by the method of each
+	// database in it, and by pausing its users.
 	HasAutomaticConsistency bool
 	MaxPause                time.Duration // the longest time for which users may be paused; 0 for no pause
 	Quiesce                 []string

@@ -9,7 +9,7 @@ import (
 // today. Schedules with several runs a day use it. If it is "", every task is due in every run.
 type DailyTaskDir string
 
-// ObjectCacheDir returns the subdirectory in which store.Cached keeps local copies of a bucket's objects, or "" if u is "".
+// ObjectCacheDir returns the subdirectory in which store.WithCache keeps local copies of a bucket's objects, or "" if u is "".
 func (u DailyTaskDir) ObjectCacheDir() string {
 	if u == "" {
 		return ""

@@ -82,10 +82,10 @@ func (r *Repository) HostPasswordFileName(node string) string {
 	return nodeResticNamePrefix(node) + shortFingerprint(append([]string{r.cluster}, publicKeys...)...)
 }
 
-// ReuseOrCreateResticPassword returns the restic password for a host that has none stored. nodes lists the host's node, followed by the
-// nodes that it replaces. The password of their newest backup is reused if the identity can decrypt it, as after a
-// recovery or a move. Otherwise a new one is generated. A restic repository belongs to the node that wrote to it last,
-// regardless of its name.
+// ReuseOrCreateResticPassword returns the restic password for a host that has none stored. nodes lists the host's node,
+// followed by the nodes that it replaces. The password of their newest backup is reused if the identity can decrypt it,
+// as after a recovery or a move. Otherwise a new one is generated. A restic repository belongs to the node that wrote
+// to it last, regardless of its name.
 func (r *Repository) ReuseOrCreateResticPassword(ctx context.Context, nodes ...string) string {
 	all, err := r.readableBackupsNewestFirst(ctx)
 	if err != nil { // the next write reports the storage's failure
@@ -165,8 +165,8 @@ type Incremental struct {
 	// ParentSnapshotID is the ID of the repository's snapshot in the newest backup, or "" if there is none. restic reads only the
 	// files that differ from this snapshot.
 	ParentSnapshotID string
-	// HostUploadsDirectly makes a backup hand the storage's credentials to the host, which then uploads directly and has all their
-	// permissions.
+	// HostUploadsDirectly makes a backup hand the storage's credentials to the host, which then uploads directly and
+	// has all their permissions.
 	HostUploadsDirectly bool
 	// OtherHostsUploadConcurrently is set if other hosts upload at the same time. Packs are then spooled to disk to save memory.
 	OtherHostsUploadConcurrently bool
@@ -229,8 +229,8 @@ func (in *Incremental) createResticRepository(ctx context.Context, at time.Time)
 	return in.restic.SetMark(ctx, restic.MarkUploading, in.node)
 }
 
-// ServeBackup lets the restic that run starts on a host add one snapshot, and returns that snapshot. Unless HostUploadsDirectly is set,
-// that restic sees only the snapshot parent, and can't delete anything.
+// ServeBackup lets the restic that run starts on a host add one snapshot, and returns that snapshot. Unless
+// HostUploadsDirectly is set, that restic sees only the snapshot parent, and can't delete anything.
 func (in *Incremental) ServeBackup(ctx context.Context, parent string, run restic.RemoteRunner) (state.Snapshot, error) {
 	var hostErr error // the error of the host, as opposed to the storage
 	serve := in.restic.RunDirectBackup

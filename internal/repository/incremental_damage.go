@@ -171,8 +171,8 @@ func (r *Repository) readBackNodeData(ctx context.Context, node string) error {
 // errDamageNotRecorded reports that damage was found, but could not be recorded in the affected manifests.
 var errDamageNotRecorded = errors.New("the damage could not be recorded in the repository")
 
-// IsRecordedResticDamage reports whether err consists only of restic damage that is already recorded for the affected sources. The
-// rest of their backups is still usable.
+// IsRecordedResticDamage reports whether err consists only of restic damage that is already recorded for the affected
+// sources. The rest of their backups is still usable.
 func IsRecordedResticDamage(err error) bool {
 	return errors.Is(err, restic.ErrDamaged) && !errors.Is(err, errDamageNotRecorded) && !hasArchiveDamage(err)
 }

@@ -8,15 +8,16 @@ import (
 	"github.com/requeen/requeen/internal/repository/restic"
 )
 
-// RetireCompromisedResticRepositories retires all restic repositories of the cluster after a break-in. Every node then starts a new one, and every
-// new host gets a new password. An intruder may have changed the existing files, and knows their passwords.
+// RetireCompromisedResticRepositories retires all restic repositories of the cluster after a break-in. Every node then
+// starts a new one, and every new host gets a new password. An intruder may have changed the existing files, and knows
+// their passwords.
 func (r *Repository) RetireCompromisedResticRepositories(ctx context.Context) error {
 	return r.markAllResticRepositories(ctx, "the cluster was recovered with -as-of",
 		restic.MarkRetired, restic.MarkPasswordExposed)
 }
 
-// MarkResticRepositoriesSuspect marks all restic repositories of the cluster as possibly overwritten. No new backup builds on one until all
-// of its files have been read back.
+// MarkResticRepositoriesSuspect marks all restic repositories of the cluster as possibly overwritten. No new backup
+// builds on one until all of its files have been read back.
 func (r *Repository) MarkResticRepositoriesSuspect(ctx context.Context) error {
 	r.opts.Upkeep.reset()
 	return r.markAllResticRepositories(ctx, "backups have vanished, or were restored with -as-of", restic.MarkSuspect)

@@ -9,8 +9,8 @@ type Room struct {
 	TotalBytes int64 `json:"total_bytes"` // the size of the file system
 }
 
-// DiskSpaceFromBlocks converts a file system's block counts into its free and total bytes. It returns nil if the file system reports
-// no meaningful size.
+// DiskSpaceFromBlocks converts a file system's block counts into its free and total bytes. It returns nil if the file
+// system reports no meaningful size.
 func DiskSpaceFromBlocks(freeBlocks, totalBlocks, blockSize uint64) *Room {
 	const maxBytes = 1 << 62 // a file system without a limit may report the largest possible number
 	if totalBlocks == 0 || blockSize == 0 || totalBlocks > maxBytes/blockSize {

@@ -10,7 +10,8 @@ func SameSubnets(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// FirstOverlappingSubnet returns the first of subnets that overlaps any of others, or "" if none does. It ignores invalid subnets.
+// FirstOverlappingSubnet returns the first of subnets that overlaps any of others, or "" if none does. It ignores
+// invalid subnets.
 func FirstOverlappingSubnet(subnets, others []string) string {
 	for _, mine := range subnets {
 		a, err := netip.ParsePrefix(mine)

@@ -78,9 +78,9 @@ func swarmLooksEmptiedSince(b *Backup, id string, earlier []Backup) bool {
 	return b.Raft.Objects.LooksEmptied(baseline.Raft.Objects)
 }
 
-// IsSourceUnaffectedBySuspicion reports whether the backup's copy of a source is unaffected by all reasons for which the backup is
-// suspect. Object counts say nothing about data, and a drill names the sources that failed. Any other reason suggests a
-// different swarm, or one that went back in time, whose volumes may have diverged.
+// IsSourceUnaffectedBySuspicion reports whether the backup's copy of a source is unaffected by all reasons for which
+// the backup is suspect. Object counts say nothing about data, and a drill names the sources that failed. Any other
+// reason suggests a different swarm, or one that went back in time, whose volumes may have diverged.
 func (b *Backup) IsSourceUnaffectedBySuspicion(source string) bool {
 	return !slices.ContainsFunc(b.Suspect, func(reason string) bool {
 		if strings.HasPrefix(reason, drillSuspicionPrefix) || strings.HasPrefix(reason, checkSuspicionPrefix) {

@@ -190,8 +190,8 @@ func (inv *Inventory) excludePatternsFor(s Source, a *schema.Applications, exclu
 	return patterns
 }
 
-// NewestDiscoveredSources returns the automatically discovered sources that the newest backup of each block lists, including those whose
-// data the backup lacks.
+// NewestDiscoveredSources returns the automatically discovered sources that the newest backup of each block lists,
+// including those whose data the backup lacks.
 func NewestDiscoveredSources(cluster string, repositories []state.Repository) []state.BackupData {
 	return slices.DeleteFunc(NewestBackupSources(cluster, repositories), func(d state.BackupData) bool { return !d.Found })
 }

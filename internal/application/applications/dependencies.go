@@ -50,8 +50,8 @@ func Dependencies(all []Workload) map[string][]string {
 	return uses
 }
 
-// TransitiveDependencies returns, sorted, the other applications on which the named applications depend, directly or indirectly. uses
-// is a result of Dependencies.
+// TransitiveDependencies returns, sorted, the other applications on which the named applications depend, directly or
+// indirectly. uses is a result of Dependencies.
 func TransitiveDependencies(uses map[string][]string, names ...string) []string {
 	all := slices.Clone(names)
 	for i := 0; i < len(all); i++ {

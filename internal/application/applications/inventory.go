@@ -63,8 +63,8 @@ type Source struct {
 	Bytes int64
 	// Services and Containers name the Swarm services and the standalone containers that use the source.
 	Services, Containers []string
-	// IsExcludedByLabel reports that a label excludes the source from backups: state.BackupOptOutLabel is false on the source itself,
-	// or on all its users.
+	// IsExcludedByLabel reports that a label excludes the source from backups: state.BackupOptOutLabel is false on the
+	// source itself, or on all its users.
 	IsExcludedByLabel bool
 	// UnreadableReason is a clause that explains why the source can't be read now. It is "" for a readable source.
 	UnreadableReason string
@@ -77,8 +77,8 @@ type Source struct {
 	// use.
 	Databases []state.Database
 
-	// AnonymousVolumeOwner is CONTAINER:PATH or SERVICE:PATH for an anonymous volume, whose Subject is the name that Docker generated.
-	// It is "" for any other source.
+	// AnonymousVolumeOwner is CONTAINER:PATH or SERVICE:PATH for an anonymous volume, whose Subject is the name that
+	// Docker generated. It is "" for any other source.
 	AnonymousVolumeOwner string
 
 	ImageID string

@@ -126,8 +126,9 @@ func (o Owners) OwnedPathsIn(dir string) []state.OwnedPath {
 	return slices.SortedFunc(maps.Values(owned), func(a, b state.OwnedPath) int { return cmp.Compare(a.Path, b.Path) })
 }
 
-// MayHoldSeveralApplications reports whether a backed-up directory may contain paths that belong to several applications. d.Path must
-// be set. Every declared directory qualifies, because a manifest does not name its applications.
+// MayHoldSeveralApplications reports whether a backed-up directory may contain paths that belong to several
+// applications. d.Path must be set. Every declared directory qualifies, because a manifest does not name its
+// applications.
 func MayHoldSeveralApplications(d state.BackupData) bool {
 	if d.Kind != state.DataDirectory || d.Path == "" {
 		return false
@@ -150,8 +151,8 @@ func MountsWholeDirectory(mounts []state.DataMount, dir string) bool {
 	})
 }
 
-// MayOwnPathIn reports whether any of the named applications may own a path in a backed-up directory. MayHoldSeveralApplications must be
-// true for the directory.
+// MayOwnPathIn reports whether any of the named applications may own a path in a backed-up directory.
+// MayHoldSeveralApplications must be true for the directory.
 func MayOwnPathIn(d state.BackupData, names []string) bool {
 	mayBelongToAnyone := !d.Found || panels.HasApplicationPathsIn(d.Path)
 	return slices.ContainsFunc(names, func(name string) bool {

@@ -104,14 +104,14 @@ func ParseEtcdMemberStatus(output string) (Standing, error) {
 	}, nil
 }
 
-// ReplacementMemberStartsEmpty reports whether a lost member of this kind of replicated database is usually replaced by adding an empty
-// member.
+// ReplacementMemberStartsEmpty reports whether a lost member of this kind of replicated database is usually replaced by
+// adding an empty member.
 func ReplacementMemberStartsEmpty(kind string) bool {
 	return kind == Etcd || kind == MongoDB || kind == galera
 }
 
-// SecondariesResyncFromOlderPrimary reports whether secondaries of this kind of database discard their data when their primary comes
-// back with older data.
+// SecondariesResyncFromOlderPrimary reports whether secondaries of this kind of database discard their data when their
+// primary comes back with older data.
 func SecondariesResyncFromOlderPrimary(kind string) bool { return kind == Redis || kind == Valkey }
 
 // RestoreRebuildsSecondaries reports whether a restore rebuilds the secondaries of this kind of database from their primary. The

@@ -34,8 +34,8 @@ const ReplicationSlotsPhrase = "its replication slots"
 // PrimaryUnreachableOutput is the output of a StandbyCommand that failed because the standby has no network route to its primary.
 const PrimaryUnreachableOutput = "unreachable\n"
 
-// StandbyStatusUnknownOutput is the output of a StandbyCommand that failed because no available login can read the standby's replication
-// status.
+// StandbyStatusUnknownOutput is the output of a StandbyCommand that failed because no available login can read the
+// standby's replication status.
 const StandbyStatusUnknownOutput = "unknown\n"
 
 // StandbyCommand returns the command that prints the replication status of the PostgreSQL server with the given data

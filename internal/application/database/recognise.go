@@ -14,8 +14,8 @@ type Server struct {
 	// LockFile is the name of a file that the server holds open in its data directory, which reveals that directory. If the
 	// name is "", the data directory is the process's working directory.
 	LockFile string
-	// AppendOnlyLogPattern is the glob pattern of an append-only log. A server that has such a file open would start from it, so a
-	// snapshot is not a sufficient backup.
+	// AppendOnlyLogPattern is the glob pattern of an append-only log. A server that has such a file open would start
+	// from it, so a snapshot is not a sufficient backup.
 	AppendOnlyLogPattern string
 	// NeedsListenAddresses reports that Snapshot.Login needs the server's process title and listening sockets.
 	NeedsListenAddresses bool
@@ -28,8 +28,8 @@ type Server struct {
 	// MatchesDataDirectory reports whether a data directory belongs to this kind of database. If the function is nil, every
 	// directory does.
 	MatchesDataDirectory func(DirectoryEntries) bool
-	// HasFilesOutsideDataDirectory reports whether some of the server's files lie outside its data directory. If HasFilesOutsideDataDirectory is nil, they
-	// never do.
+	// HasFilesOutsideDataDirectory reports whether some of the server's files lie outside its data directory. If
+	// HasFilesOutsideDataDirectory is nil, they never do.
 	HasFilesOutsideDataDirectory func(DirectoryEntries) bool
 	// DataFilePattern matches the paths of the server's data files, relative to the data directory. A mount below that
 	// directory counts as part of the database only if it contains such a file. If ListDatabaseFiles is nil, no mount counts.
@@ -88,8 +88,8 @@ func Recognise(process, title string, d DirectoryEntries) (kind Kind, found bool
 	return Kind{}, false
 }
 
-// HasFilesOutsideDataDirectory reports whether a server with the data directory d keeps some of its files outside that directory or on
-// another mount. mounted lists files on other mounts below the data directory.
+// HasFilesOutsideDataDirectory reports whether a server with the data directory d keeps some of its files outside that
+// directory or on another mount. mounted lists files on other mounts below the data directory.
 func (k Kind) HasFilesOutsideDataDirectory(d DirectoryEntries, mounted []string) bool {
 	if k.Server.DataFilePattern != nil && slices.ContainsFunc(mounted, k.Server.DataFilePattern.MatchString) {
 		return true

@@ -65,12 +65,12 @@ func ReplicatedKind(files []string) string {
 	return ""
 }
 
-// StoreMarkerPatterns returns the glob patterns of the files by which StoreDirectoryOfMarker recognises a data store. No pattern contains white
-// space.
+// StoreMarkerPatterns returns the glob patterns of the files by which StoreDirectoryOfMarker recognises a data store.
+// No pattern contains white space.
 func StoreMarkerPatterns() []string { return slices.Clone(storeMarkerPatterns) }
 
-// StoreDirectoryOfMarker reports whether a regular file is the marker file of a data store, and returns the store's directory. file
-// and dir are relative to the same directory.
+// StoreDirectoryOfMarker reports whether a regular file is the marker file of a data store, and returns the store's
+// directory. file and dir are relative to the same directory.
 func StoreDirectoryOfMarker(file string) (dir string, isMarker bool) {
 	dir, marker := matchStoreMarker(file)
 	return dir, marker != ""

@@ -36,8 +36,8 @@ var unsupportedStores = []UnsupportedStore{
 		Remedy: "Give the source a block with quiesce, or with a before command that runs SAVE."},
 }
 
-// UnsupportedStoreForImage returns the unsupported data store that an image runs, if any. repository is the image's name without a
-// tag.
+// UnsupportedStoreForImage returns the unsupported data store that an image runs, if any. repository is the image's
+// name without a tag.
 func UnsupportedStoreForImage(repository string) (store UnsupportedStore, found bool) {
 	parts := strings.Split(repository, "/")
 	matchesImageName := func(pattern string) bool {

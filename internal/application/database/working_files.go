@@ -48,8 +48,8 @@ func WorkingFilePatterns(has func(name string) bool) (patterns []*regexp.Regexp)
 // AuxiliaryFileSuffixes are the suffixes of the auxiliary files that SQLite and DuckDB keep next to a single-file database.
 var AuxiliaryFileSuffixes = []string{"-wal", "-shm", "-journal", ".wal"}
 
-// DatabaseOfAuxiliaryFile returns the database file to which an auxiliary file belongs. ok is false if name does not end in one of
-// AuxiliaryFileSuffixes.
+// DatabaseOfAuxiliaryFile returns the database file to which an auxiliary file belongs. ok is false if name does not
+// end in one of AuxiliaryFileSuffixes.
 func DatabaseOfAuxiliaryFile(name string) (file string, ok bool) {
 	for _, suffix := range AuxiliaryFileSuffixes {
 		if file, ok := strings.CutSuffix(name, suffix); ok {

@@ -135,8 +135,8 @@ func (p Panel) ApplicationName(w Workload) string {
 	return strings.TrimPrefix(w.Application, p.serviceNamePrefix)
 }
 
-// DescribeRestoredVersion describes, in the panel's terms, the version to which a restore changes a workload. It returns "" if there is
-// nothing to report. at is the time of the backup.
+// DescribeRestoredVersion describes, in the panel's terms, the version to which a restore changes a workload. It
+// returns "" if there is nothing to report. at is the time of the backup.
 func (p Panel) DescribeRestoredVersion(w Workload, at time.Time) string {
 	image, _, _ := strings.Cut(w.Image, "@")
 	text := ""

@@ -38,8 +38,8 @@ func detectUTF16(data []byte) (binary.ByteOrder, bool) {
 	return nil, false
 }
 
-// ToUTF8WithUnixNewlines returns the text as UTF-8 without a byte order mark, and with each \r\n converted to \n. Programs on a host
-// would take a \r as part of a line's last word.
+// ToUTF8WithUnixNewlines returns the text as UTF-8 without a byte order mark, and with each \r\n converted to \n.
+// Programs on a host would take a \r as part of a line's last word.
 func ToUTF8WithUnixNewlines(data []byte) []byte {
 	return bytes.ReplaceAll(ToUTF8(data), []byte("\r\n"), []byte("\n"))
 }

@@ -41,7 +41,7 @@ func NearestName(name string, known []string) (nearest string) {
 	return nearest
 }
 
-// These costs rank the candidates of Nearest: the higher the total, the less likely a name was meant.
+// These costs rank the candidates of NearestName: the higher the total, the less likely a name was meant.
 const (
 	costOfMissingWords = 1 // words were left out or added, as in volume.uploads for volume.shop_uploads
 	costOfOtherKind    = 2 // the prefix differs, as in service.shop for stack.shop

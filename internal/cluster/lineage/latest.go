@@ -133,7 +133,7 @@ type Choice struct {
 	OnOtherBranches []Candidate
 	// NewerSkipped are the newer backups that were passed over, newest first. If Latest is nil, it lists all backups.
 	NewerSkipped []Candidate
-	// Unread is a backup in Newer whose manifest can't be read from any repository now, so it may be the latest.
+	// Unread is a backup in NewerSkipped whose manifest can't be read from any repository now, so it may be the latest.
 	Unread *Candidate
 }
 
@@ -194,8 +194,8 @@ func (s Selector) Select(wants ...BackupPredicate) Choice {
 	return c
 }
 
-// NewestOnLikeliestBranch returns the newest usable backup on the running swarm's branch, or else on the likeliest branch, or nil.
-// Unlike Select it is never ambiguous, so it is meant for reports and advice.
+// NewestOnLikeliestBranch returns the newest usable backup on the running swarm's branch, or else on the likeliest
+// branch, or nil. Unlike Select it is never ambiguous, so it is meant for reports and advice.
 func (s Selector) NewestOnLikeliestBranch(wants ...BackupPredicate) *Candidate {
 	if s.liveBranch != nil {
 		return s.newestMatching(s.isOnBranchFunc(s.liveBranch), wants)

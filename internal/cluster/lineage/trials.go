@@ -44,8 +44,8 @@ func (l Lineage) MayBelongToAnotherSwarm(name, own string, since time.Time) bool
 	})
 }
 
-// BackupsContinuedBy returns the backups in list that the new backup b continues. It leaves out the backups of a swarm that runs on
-// other hosts at the same time.
+// BackupsContinuedBy returns the backups in list that the new backup b continues. It leaves out the backups of a swarm
+// that runs on other hosts at the same time.
 func BackupsContinuedBy(b state.Backup, list []state.Backup) []state.Backup {
 	repositories := []*state.Repository{{Backups: list}, {Backups: []state.Backup{b}}}
 	l := New(Input{Cluster: b.Cluster, SwarmID: b.SwarmID, Repositories: repositories})

@@ -32,8 +32,8 @@ func GuessConnection(cfg *schema.Config, n state.SwarmNode) schema.Connection {
 	return c
 }
 
-// FallbackSSHPort returns the SSH port to try if the node does not answer on the connection that Login returns. 0 means ssh's
-// default port.
+// FallbackSSHPort returns the SSH port to try if the node does not answer on the connection that GuessConnection
+// returns. 0 means ssh's default port.
 func FallbackSSHPort(cfg *schema.Config, n state.SwarmNode) int {
 	if GuessConnection(cfg, n).SSH.Port != 0 {
 		return 0

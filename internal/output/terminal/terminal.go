@@ -33,8 +33,8 @@ type Terminal struct {
 	NoInput  bool // a prompt fails instead of asking
 	Compact  bool // each warning is shortened to one line
 	Verbose  bool // a plan and a run list each step
-	// RetentionReasonsCommand is the command that shows the same plan again, with the reason why each backup is kept or deleted. It is
-	// "" if no command would, because it would make a new and different plan.
+	// RetentionReasonsCommand is the command that shows the same plan again, with the reason why each backup is kept or
+	// deleted. It is "" if no command would, because it would make a new and different plan.
 	RetentionReasonsCommand string
 }
 

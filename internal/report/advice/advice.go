@@ -47,15 +47,16 @@ func NewCheckerForNow(in plan.Input) *Checker {
 	}
 }
 
-// NewCheckerForAfterRun returns a Checker for commands that the user would type after a run. That Checker replaces only the commands
-// that the backups or the configuration rule out, whatever happens to the swarm.
+// NewCheckerForAfterRun returns a Checker for commands that the user would type after a run. That Checker replaces only
+// the commands that the backups or the configuration rule out, whatever happens to the swarm.
 func NewCheckerForAfterRun(in plan.Input) *Checker {
 	c := NewCheckerForNow(in)
 	c.ignoresOutages = true
 	return c
 }
 
-// ReplaceRefusedCommands returns the message with each restore command that the planner refuses replaced by the reason for the refusal.
+// ReplaceRefusedCommands returns the message with each restore command that the planner refuses replaced by the reason
+// for the refusal.
 func (c *Checker) ReplaceRefusedCommands(text string) string {
 	for _, command := range slices.Backward(findRestoreCommands(text)) {
 		if command.isConditional {
@@ -73,8 +74,8 @@ func (c *Checker) ReplaceRefusedCommands(text string) string {
 	return text
 }
 
-// ReplaceRefusedInHazard returns the hazard with the refused restore commands in its text and remedy replaced. If the remedy changes,
-// the hazard's task keeps only an instruction and loses its commands.
+// ReplaceRefusedInHazard returns the hazard with the refused restore commands in its text and remedy replaced. If the
+// remedy changes, the hazard's task keeps only an instruction and loses its commands.
 func (c *Checker) ReplaceRefusedInHazard(h plan.Hazard) plan.Hazard {
 	remedy := c.ReplaceRefusedCommands(h.Remedy)
 	if remedy != h.Remedy && h.Task.Kind != "" {

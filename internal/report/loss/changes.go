@@ -15,7 +15,7 @@ import (
 )
 
 // ChangedByPlan returns the host-loss scenarios that a plan makes worse or better, as they would be after the plan has run.
-// here is the node on which requeen runs, or "". Changes returns early unless the plan changes nodes, a schedule or the
+// here is the node on which requeen runs, or "". ChangedByPlan returns early unless the plan changes nodes, a schedule or the
 // sources of a backup.
 func ChangedByPlan(in plan.Input, here string, p *plan.Plan) (list []document.Loss) {
 	changesData := func(c plan.ProtectionChange) bool {

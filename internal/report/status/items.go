@@ -114,7 +114,7 @@ func summarizeSetAsideDirectories(group []Finding) string {
 	}
 }
 
-// Headline returns the one-line summary of the report, which counts the problems that Items returned. Without problems,
+// Headline returns the one-line summary of the report, which counts the problems that MergedFindings returned. Without problems,
 // the summary names the most serious caveat. isClear is true if there is neither a problem nor a caveat.
 func (r *Report) Headline(problems []Finding) (text string, isClear bool) {
 	certain := lists.Count(problems, func(f Finding) bool { return f.Severity == NeedsHand })

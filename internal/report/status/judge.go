@@ -84,7 +84,7 @@ func (j *judge) find(s Severity, code, node, text, remedy string) {
 	j.add(Finding{Severity: s, Code: code, Node: node, Text: text, Remedy: remedy})
 }
 
-// note adds a note that Items may collapse with others of its kind.
+// note adds a note that MergedFindings may collapse with others of its kind.
 func (j *judge) note(t *noteTopic, code, node, text, remedy string) {
 	j.add(Finding{Severity: Note, Code: code, Node: node, Text: text, Remedy: remedy, topic: t})
 }

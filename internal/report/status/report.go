@@ -207,7 +207,7 @@ type Finding struct {
 	// see judge.toldOnce.
 	because cluster.Cause
 	alone   bool
-	// Items merges findings by these.
+	// MergedFindings merges findings by these.
 	data  *Aside
 	lock  *state.Lock
 	topic *noteTopic

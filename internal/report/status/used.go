@@ -35,8 +35,8 @@ type UnusedSource struct {
 	BackupID string `json:"backup_id"` // the backup that contains it
 }
 
-// UnprotectedSources returns the sources that the applications use, for a configuration that has no backups yet. The result is nil if
-// the swarm does not answer, or if nothing is known about its applications.
+// UnprotectedSources returns the sources that the applications use, for a configuration that has no backups yet. The
+// result is nil if the swarm does not answer, or if nothing is known about its applications.
 func UnprotectedSources(cfg *schema.Config, st *state.State, now time.Time) *Applications {
 	c := cluster.Join(cfg, st)
 	return findUnprotectedSources(c, c.DueBackups.Needs(now, nil), nil)

@@ -20,7 +20,7 @@ type Selection struct {
 	hardLinkErr         *HardLinkTargetError
 }
 
-// NewSelection returns a Choice of paths, which must be clean and relative to the root of the backed-up volume or
+// NewSelection returns a Selection of paths, which must be clean and relative to the root of the backed-up volume or
 // directory.
 func NewSelection(paths []string) *Selection {
 	return &Selection{paths: paths, missingPaths: slices.Clone(paths), Sizes: make([]PathSize, len(paths))}
@@ -84,8 +84,8 @@ func (c *Selection) Accept(e Entry) bool {
 	return true
 }
 
-// Err returns a *MissingPathsError or an *HardLinkTargetError if the selection is incomplete, and nil otherwise. It must be called
-// after the last entry was passed to Accept.
+// Err returns a *MissingPathsError or an *HardLinkTargetError if the selection is incomplete, and nil otherwise. It
+// must be called after the last entry was passed to Accept.
 func (c *Selection) Err() error {
 	if len(c.missingPaths) > 0 {
 		return &MissingPathsError{Paths: c.missingPaths}

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// OldVersionRetentionDays is the number of days for which this package's lifecycle rule keeps the old version of a deleted or overwritten
-// object.
+// OldVersionRetentionDays is the number of days for which this package's lifecycle rule keeps the old version of a
+// deleted or overwritten object.
 const OldVersionRetentionDays = 30
 
 type statement struct {
@@ -56,8 +56,8 @@ func Policy(bucket, prefix, principal string, readers ...string) string {
 	return string(text) + "\n"
 }
 
-// LifecycleRuleJSON returns the JSON of an S3 lifecycle rule that eventually deletes old object versions, their delete markers and
-// unfinished uploads below prefix.
+// LifecycleRuleJSON returns the JSON of an S3 lifecycle rule that eventually deletes old object versions, their delete
+// markers and unfinished uploads below prefix.
 func LifecycleRuleJSON(prefix string) string {
 	quoted, _ := json.Marshal(prefix) // strings always encode
 	return fmt.Sprintf(`{

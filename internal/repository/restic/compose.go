@@ -41,8 +41,8 @@ type Composition struct {
 	Host    string
 	Time    time.Time
 	Folders []Folder
-	// ChangedFilesSnapshot is the ID of the snapshot that holds the copies of changed files to which Folder.Changes refer, or "" if
-	// there is none. A copy whose name has no directory is in ChangedFilesDir.
+	// ChangedFilesSnapshot is the ID of the snapshot that holds the copies of changed files to which Folder.Changes
+	// refer, or "" if there is none. A copy whose name has no directory is in ChangedFilesDir.
 	ChangedFilesSnapshot string
 }
 
@@ -67,7 +67,7 @@ func (r Repository) Compose(ctx context.Context, c *Composition) (AddedData, err
 type snapshotComposer struct {
 	treeStore
 	snapshotRoots     map[string]directory // caches the root directory of each snapshot, by snapshot ID
-	changedFileCopies map[string]directory // the top-level directories of Composition.Copies, by name
+	changedFileCopies map[string]directory // the top-level directories of Composition.ChangedFilesSnapshot, by name
 }
 
 func (w *snapshotComposer) compose(ctx context.Context, c *Composition) (err error) {

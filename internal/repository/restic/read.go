@@ -19,8 +19,8 @@ const StreamFileName = "data.tar.swapped"
 // DumpFileName is the name of the file in a snapshot that holds the output of a database's dump command.
 const DumpFileName = "dump"
 
-// CheckSnapshotStructure verifies that the index and a snapshot's directories can be read, and that every pack which they refer to
-// exists with the right size. It reads no file contents.
+// CheckSnapshotStructure verifies that the index and a snapshot's directories can be read, and that every pack which
+// they refer to exists with the right size. It reads no file contents.
 func (r Repository) CheckSnapshotStructure(ctx context.Context, snapshot string) error {
 	if err := r.verifyFileDigest(ctx, snapshotsDir, snapshot); err != nil {
 		return err

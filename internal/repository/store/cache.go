@@ -33,12 +33,12 @@ type cachingStore struct {
 
 	mu                  sync.Mutex
 	listings            map[string]cachedListing // the results of List, by prefix
-	names               map[string]cachedListing // the results of Names, by prefix
+	names               map[string]cachedListing // the results of ListNames, by prefix
 	objects             map[string]Object        // the objects as they were last listed or read, by key
 	invalidatedPrefixes []string                 // the keys and prefixes that were written or invalidated, in order
 }
 
-// cachedListing is the cached result of a call of List or Names.
+// cachedListing is the cached result of a call of List or ListNames.
 type cachedListing struct {
 	objects           []Object
 	names             []string
@@ -86,8 +86,8 @@ func (c *cachingStore) forgetCachedObjects(prefix string) {
 	}
 }
 
-// RefreshCachedListing reloads the cached listing of a prefix, to serve several later calls below that prefix. It ignores a failure,
-// which those calls will report. It does nothing if s has no cache.
+// RefreshCachedListing reloads the cached listing of a prefix, to serve several later calls below that prefix. It
+// ignores a failure, which those calls will report. It does nothing if s has no cache.
 func RefreshCachedListing(ctx context.Context, s Store, prefix string) {
 	if c, ok := s.(*cachingStore); ok {
 		InvalidateCache(c, prefix)

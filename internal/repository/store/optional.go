@@ -33,8 +33,8 @@ type Remote interface {
 // RootLister is implemented by stores that can't detect by themselves whether their root lies inside another
 // repository. They list their root so that CheckNotInsideRepository can decide.
 type RootLister interface {
-	// ListRootNames returns enough of the names in the store's root for layout.CheckIsRepositoryRoot to recognise a directory inside
-	// a repository.
+	// ListRootNames returns enough of the names in the store's root for layout.CheckIsRepositoryRoot to recognise a
+	// directory inside a repository.
 	ListRootNames(ctx context.Context) ([]string, error)
 }
 

@@ -14,12 +14,13 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// ServiceDefinitionLookup looks up the definition of the named service in a backup. It returns nil if the definition is not known.
+// ServiceDefinitionLookup looks up the definition of the named service in a backup. It returns nil if the definition is
+// not known.
 type ServiceDefinitionLookup func(backup, name string) *state.Application
 
-// ForecastsAfterHealthCheck returns the plan's forecasts, extended by the problems that the health check at the end of a recovery or
-// restore will find. It builds the swarm that the steps lead to, and runs that check on it. This reveals problems that
-// Results can't, such as a restored service that fits no node, or two conflicting copies of its data.
+// ForecastsAfterHealthCheck returns the plan's forecasts, extended by the problems that the health check at the end of
+// a recovery or restore will find. It builds the swarm that the steps lead to, and runs that check on it. This reveals
+// problems that Results can't, such as a restored service that fits no node, or two conflicting copies of its data.
 func (w *World) ForecastsAfterHealthCheck(p *document.Plan, definitionIn ServiceDefinitionLookup) []document.Forecast {
 	list, homes := slices.Clone(p.Applications), w.recordedHomes(p)
 	for i, f := range list {

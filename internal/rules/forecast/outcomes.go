@@ -206,7 +206,7 @@ func (r *Result) permanentlyLeavesData() bool {
 	})
 }
 
-// FitsElsewhere reports whether a node other than Keeper satisfies the constraints of a replicated service, even if
+// FitsElsewhere reports whether a node other than NodeWithAllData satisfies the constraints of a replicated service, even if
 // that node currently accepts no tasks.
 func (r Result) FitsElsewhere() bool {
 	s := r.service

@@ -186,8 +186,8 @@ func constraintUpdateArguments(a *state.Application, removed []string, added ...
 	return arguments + " " + a.Name
 }
 
-// ReturnReplicasToDataRemedy returns the remedy that starts each replica of a service on the node with its volume. The Node field of
-// each volume must be a swarm node ID.
+// ReturnReplicasToDataRemedy returns the remedy that starts each replica of a service on the node with its volume. The
+// Node field of each volume must be a swarm node ID.
 func ReturnReplicasToDataRemedy(st *state.State, a *state.Application, volumes []state.NodeVolume) string {
 	names := map[string]Node{}
 	for _, n := range st.Swarm.Nodes {

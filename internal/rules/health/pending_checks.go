@@ -9,9 +9,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// MergePendingChecks returns the pending checks in record combined with the new ones in more. record may be nil. A later run never
-// relaxes a check that an earlier run left pending, except that a restore redefines the number of replicas and the
-// location of the data.
+// MergePendingChecks returns the pending checks in record combined with the new ones in more. record may be nil. A
+// later run never relaxes a check that an earlier run left pending, except that a restore redefines the number of
+// replicas and the location of the data.
 func MergePendingChecks(record *state.Owed, more state.Owed) state.Owed {
 	var all state.Owed
 	if record != nil {

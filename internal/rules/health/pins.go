@@ -67,8 +67,8 @@ func (j *judge) rejoinedEntry(a *state.Application, old *state.SwarmNode) *state
 	})
 }
 
-// ReplaceNodeConstraintRemedy returns the remedy that replaces the constraints in pins with a constraint on node n. n is nil if the right
-// node is unknown.
+// ReplaceNodeConstraintRemedy returns the remedy that replaces the constraints in pins with a constraint on node n. n
+// is nil if the right node is unknown.
 func ReplaceNodeConstraintRemedy(st *state.State, service string, pins []string, n *state.SwarmNode) string {
 	command := "docker service update" + constraintRemovalFlags(pins) + " --constraint-add "
 	if n == nil {

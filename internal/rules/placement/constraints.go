@@ -134,8 +134,8 @@ func FitsElsewhere(nodes []state.SwarmNode, constraints []string, nodeID string)
 	})
 }
 
-// UnsatisfiableConstraints returns a service's user-defined constraints if no node satisfies them all, and nil otherwise. Constraints that
-// requeen added are ignored.
+// UnsatisfiableConstraints returns a service's user-defined constraints if no node satisfies them all, and nil
+// otherwise. Constraints that requeen added are ignored.
 func UnsatisfiableConstraints(nodes []state.SwarmNode, constraints []string) []string {
 	own := state.OwnConstraints(constraints)
 	if slices.ContainsFunc(nodes, func(n state.SwarmNode) bool { return len(UnsatisfiedConstraints(&n, own)) == 0 }) {

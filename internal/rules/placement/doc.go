@@ -3,5 +3,5 @@
 // per node.
 //
 // The package performs no I/O. A rule that depends on something unobserved never rejects a node; IsUndecidable and
-// Task.Unjudged identify such rules.
+// Task.UndecidableRequirements identify such rules.
 package placement

@@ -126,8 +126,8 @@ func (t *Task) CompetesForCapacity() bool {
 	return t.resourceFilter != nil || t.maxReplicasFilter != nil || len(t.service.HostPorts) > 0
 }
 
-// CheckPlatformAndPlugins returns the filter that rejects a node because of its platform or a missing plugin, or nil if the node is
-// suitable.
+// CheckPlatformAndPlugins returns the filter that rejects a node because of its platform or a missing plugin, or nil if
+// the node is suitable.
 func (t *Task) CheckPlatformAndPlugins(n *Node) Refusal {
 	for _, f := range t.staticFilters {
 		if n.description != nil && !f.Check(&n.info) {

@@ -10,7 +10,7 @@ import (
 )
 
 // RowDrop describes a database table that has lost most of its rows between two counts. All commands detect lost rows with
-// Drops.
+// FindRowDrops.
 type RowDrop struct {
 	Was    state.Table // the table at the earlier count
 	Left   int64       // the number of rows that remain

@@ -64,7 +64,7 @@ func (j *judge) describeUseOfOtherCopy(a *state.Application, h cluster.Home) str
 	return ""
 }
 
-// addMisplacedFlaw records f as a flaw of kind Away, once for each backup block that includes the service.
+// addMisplacedFlaw records f as a flaw of kind Misplaced, once for each backup block that includes the service.
 func (j *judge) addMisplacedFlaw(a *state.Application, f Flaw) {
 	application := cmp.Or(a.Stack, a.Name)
 	for _, n := range j.Needs {

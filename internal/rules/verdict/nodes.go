@@ -117,8 +117,8 @@ func unreachableNodeRemedy(n *cluster.Node) string {
 	return remedy + " Then: requeen apply -backup"
 }
 
-// UnreachableManagersFlaw returns the flaw for a backup run that could not start because no manager's host was reachable. found is
-// false if that was not the cause.
+// UnreachableManagersFlaw returns the flaw for a backup run that could not start because no manager's host was
+// reachable. found is false if that was not the cause.
 func (r Report) UnreachableManagersFlaw(membership *cluster.Membership, block string) (f Flaw, found bool) {
 	managers := lists.Filter(membership.Nodes, func(n *cluster.Node) bool {
 		return n.IsManager() && !n.Declared.Connection.None

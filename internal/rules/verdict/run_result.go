@@ -32,16 +32,16 @@ func NewGeneralFlaw(name, block, cause, remedy string) Flaw {
 	return Flaw{Kind: Kind(name), Block: block, cause: cause, remedy: remedy}
 }
 
-// ResultOfConfigFailure returns the result of a backup run that could not load its configuration. The affected applications are then
-// known only from the History of earlier runs.
+// ResultOfConfigFailure returns the result of a backup run that could not load its configuration. The affected
+// applications are then known only from the History of earlier runs.
 func ResultOfConfigFailure(cluster, block, cause, remedy string, now time.Time) RunResult {
 	r := Report{unreadableBlocks: map[string]bool{block: true}}
 	flaws := []Flaw{r.FailedRunFlaw(block, cause, remedy)}
 	return RunResult{Cluster: cluster, Block: block, Report: r, Flaws: flaws, MadeNoBackup: true, Now: now}
 }
 
-// ShouldSendHeartbeat reports whether the run was able to check the backups, no application has a flaw, and no backup has vanished.
-// The heartbeat is sent only in that case.
+// ShouldSendHeartbeat reports whether the run was able to check the backups, no application has a flaw, and no backup
+// has vanished. The heartbeat is sent only in that case.
 func (n RunResult) ShouldSendHeartbeat() bool {
 	return !n.MadeNoBackup && !slices.ContainsFunc(n.Flaws, func(f Flaw) bool { return f.State != "" || f.Kind == Vanished })
 }

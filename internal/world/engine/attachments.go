@@ -223,8 +223,8 @@ func (c *Client) findNetworkWithUnassignedAddress(ctx context.Context, id, onlyN
 	return "", nil
 }
 
-// TasksWithoutNetworkEndpoints returns the names of the running task containers that have user-defined networks but no endpoint on any
-// of them, keyed by service name.
+// TasksWithoutNetworkEndpoints returns the names of the running task containers that have user-defined networks but no
+// endpoint on any of them, keyed by service name.
 func (c *Client) TasksWithoutNetworkEndpoints(ctx context.Context) (map[string][]string, error) {
 	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})
 	names := map[string][]string{}

@@ -25,9 +25,9 @@ type ContainerLayerLog struct {
 	IsContainerRunning bool
 }
 
-// FindContainerLayerLogs returns the non-empty database logs that lie next to single-file mounts in the containers' writable layers.
-// It includes stopped standalone containers, but not ended tasks. isWanted selects writable mounts by their source. A
-// log's name is the mounted file's name plus one of the suffixes.
+// FindContainerLayerLogs returns the non-empty database logs that lie next to single-file mounts in the containers'
+// writable layers. It includes stopped standalone containers, but not ended tasks. isWanted selects writable mounts by
+// their source. A log's name is the mounted file's name plus one of the suffixes.
 func (c *Client) FindContainerLayerLogs(
 	ctx context.Context, isWanted func(source string) bool, suffixes ...string,
 ) (logs []ContainerLayerLog, _ error) {

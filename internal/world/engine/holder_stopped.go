@@ -96,9 +96,9 @@ func holderOwnerName(owner state.HolderOwner) string {
 	return cmp.Or(owner.Service, owner.StoppedService, owner.StoppedContainer, owner.Restore)
 }
 
-// ProtectFromPrune protects volumes and images from a prune by starting idle holder containers that use them. It keeps the holders
-// that are already running. A hold for a service covers all its containers on this Docker daemon. Volumes that do not
-// exist are skipped.
+// ProtectFromPrune protects volumes and images from a prune by starting idle holder containers that use them. It keeps
+// the holders that are already running. A hold for a service covers all its containers on this Docker daemon. Volumes
+// that do not exist are skipped.
 func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder, holds ...PruneProtection) error {
 	all, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
@@ -313,8 +313,8 @@ func (c *Client) removeHolderAndImage(ctx context.Context, holder, reference str
 	return nil
 }
 
-// PruneProtectionOwners returns the services, containers and restores for which a holder container protects volumes or images on this
-// Docker daemon.
+// PruneProtectionOwners returns the services, containers and restores for which a holder container protects volumes or
+// images on this Docker daemon.
 func (c *Client) PruneProtectionOwners(ctx context.Context) (owners []state.HolderOwner, _ error) {
 	list, err := c.listHolderContainers(ctx)
 	for _, s := range list {

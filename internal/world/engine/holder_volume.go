@@ -36,8 +36,8 @@ const (
 type MountedVolume struct {
 	// Directory is the volume's mount point on the host.
 	Directory string
-	// PathViaContainerRoot is the path, under the host's /proc, of the same directory inside the container. If the two are no longer
-	// the same file, the volume was unmounted.
+	// PathViaContainerRoot is the path, under the host's /proc, of the same directory inside the container. If the two
+	// are no longer the same file, the volume was unmounted.
 	PathViaContainerRoot string
 }
 

@@ -37,8 +37,8 @@ func writableContainerMounts(one container.InspectResponse, volumes map[string]s
 	}))
 }
 
-// MatchRecreationHostnamesToData sets the Hostname of each Recreation whose data are stored under the hostname that Docker generated
-// for the original container.
+// MatchRecreationHostnamesToData sets the Hostname of each Recreation whose data are stored under the hostname that
+// Docker generated for the original container.
 func (c *Client) MatchRecreationHostnamesToData(ctx context.Context, list []Recreation) error {
 	former := make([]container.Config, len(list))
 	mounts := make([][]WritableMount, len(list))

@@ -36,7 +36,8 @@ func (c *Client) InspectImage(ctx context.Context, reference string) (Image, err
 	})
 }
 
-// ImageStoreKind returns the kind of image store that the Docker daemon uses: state.ImageStoreClassic or state.ImageStoreContainerd.
+// ImageStoreKind returns the kind of image store that the Docker daemon uses: state.ImageStoreClassic or
+// state.ImageStoreContainerd.
 func (c *Client) ImageStoreKind(ctx context.Context) (string, error) {
 	info, err := c.Info(ctx)
 	if info.ContainerdImages {

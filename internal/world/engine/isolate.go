@@ -24,8 +24,8 @@ import (
 const (
 	drillLogDriver   = "json-file"
 	drillOOMScoreAdj = 1000
-	// BlockStartLabelPrefix, followed by a service's name, is a label on the node of a drill's sandbox. While its value is "true",
-	// that service does not start.
+	// BlockStartLabelPrefix, followed by a service's name, is a label on the node of a drill's sandbox. While its value
+	// is "true", that service does not start.
 	BlockStartLabelPrefix = "hold."
 )
 

@@ -21,10 +21,10 @@ import (
 // slotAssignmentTimeout is how long Swarm may take, in total, to assign all slots of a service to nodes.
 const slotAssignmentTimeout = 15 * time.Second
 
-// StartReplicasOnDataNodes starts each slot (replica) of a stopped service on the node that holds its data. homes lists those nodes
-// in slot order. The caller must call ResumeService or ReleaseService afterwards, even after an interruption. scale is
-// the replica count to use if the service has lost its own record, and restores are the IDs of the restores that the
-// service may be waiting for.
+// StartReplicasOnDataNodes starts each slot (replica) of a stopped service on the node that holds its data. homes lists
+// those nodes in slot order. The caller must call ResumeService or ReleaseService afterwards, even after an
+// interruption. scale is the replica count to use if the service has lost its own record, and restores are the IDs of
+// the restores that the service may be waiting for.
 func (c *Client) StartReplicasOnDataNodes(ctx context.Context, name, scale string, homes []state.Home, restores ...string) error {
 	if len(lists.Set(homes)) < 2 {
 		return nil

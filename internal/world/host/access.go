@@ -154,8 +154,8 @@ func (h *Host) RemoveSSHRoute(ctx context.Context, a ScheduleGuard, node string)
 	return err
 }
 
-// AuthorizeScheduleKey adds a schedule's public key to the authorized_keys of user on this host, restricted to the address from. It
-// returns the public host keys of the host's sshd.
+// AuthorizeScheduleKey adds a schedule's public key to the authorized_keys of user on this host, restricted to the
+// address from. It returns the public host keys of the host's sshd.
 func (h *Host) AuthorizeScheduleKey(ctx context.Context, a ScheduleGuard, user, from, public string) ([]string, error) {
 	if _, err := netip.ParseAddr(from); err != nil || !userNamePattern.MatchString(user) {
 		return nil, fmt.Errorf("host: no key can be authorized for the user %q from %q", user, from)

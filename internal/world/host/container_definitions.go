@@ -9,8 +9,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// SaveContainerDefinitions stores the definitions of stopped containers on the host. lines has one definition per line, in the order
-// of names. The definitions may contain passwords.
+// SaveContainerDefinitions stores the definitions of stopped containers on the host. lines has one definition per line,
+// in the order of names. The definitions may contain passwords.
 func (h *Host) SaveContainerDefinitions(ctx context.Context, names []string, lines string) error {
 	_, err := h.runContainerDefinitionsScript(ctx, "keep", names, lines)
 	return err

@@ -11,8 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/world/host/ssh"
 )
 
-// PrepareSocketRelay uploads the helper binary if the host needs it to relay socket connections, so that a later dial does not wait
-// for a slow upload. On other hosts it does nothing.
+// PrepareSocketRelay uploads the helper binary if the host needs it to relay socket connections, so that a later dial
+// does not wait for a slow upload. On other hosts it does nothing.
 func (h *Host) PrepareSocketRelay(ctx context.Context) error {
 	if h.Target().Become == "" && !h.needsSocketRelay.Load() {
 		return nil

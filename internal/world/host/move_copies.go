@@ -41,8 +41,8 @@ func (h *Host) ListMoveCopyKeys(ctx context.Context, cluster string) ([]string, 
 	return strings.Fields(strings.TrimPrefix(words.LastLine(out), "keys")), err
 }
 
-// RemoveMoveCopiesExcept removes the copies that moves of the guard's cluster have transferred to the host in advance, except those
-// with the given keys.
+// RemoveMoveCopiesExcept removes the copies that moves of the guard's cluster have transferred to the host in advance,
+// except those with the given keys.
 func (h *Host) RemoveMoveCopiesExcept(ctx context.Context, g Guard, keys []string) error {
 	kept := lists.Map(keys, func(key string) MoveCopy { return MoveCopy{Key: key} })
 	_, err := h.sendMoveCopyRequest(ctx, g, fill.Request{Act: fill.RemoveOtherCopies, Copies: kept})

@@ -21,8 +21,8 @@ printf '\nprogram %s %s\n' "$1" "$(readlink -f "$file")"
 	case $to in /*) [ ! -f "$to" ] || printf '%s %s %s\n' $kind "${name##*/}" "$(readlink -f "$to")" ;; esac
 done`
 
-// ProgramWithLibraries returns the paths of one of the host's programs, such as sleep, and of its dynamic loader and libraries. With
-// these files, the program can run in a container of any image.
+// ProgramWithLibraries returns the paths of one of the host's programs, such as sleep, and of its dynamic loader and
+// libraries. With these files, the program can run in a container of any image.
 func (h *Host) ProgramWithLibraries(ctx context.Context, name string) (state.Program, error) {
 	out, err := h.Output(ctx, ssh.Command{
 		Script: scripts.GuardPrelude + programFilesScript, Args: []string{name}, Root: true,

@@ -52,7 +52,7 @@ type DataRestore struct {
 	// while the host's lock is held: its error says who uses the place, and ends the
 	// restore with nothing moved. The next try goes on from there.
 	Unused func(context.Context) error
-	// Snapshot is set where the host's restic restores the data, and no archive is opened. One without Serve is only compared.
+	// Snapshot is set where the host's restic restores the data, and no archive is opened. One without WithConnection is only compared.
 	Snapshot *ResticSnapshot
 	// OnlyStage ends the restore once the data lie beside the place, which may be in use. Unused is not asked.
 	OnlyStage bool

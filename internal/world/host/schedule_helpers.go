@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// UploadHelpersForPlatforms uploads the requeen binaries for other platforms to the host, unless it has them, so that a schedule's
-// runs can upload them to other nodes. It returns one line for each binary, with the file name that those runs look for
-// and the binary's path.
+// UploadHelpersForPlatforms uploads the requeen binaries for other platforms to the host, unless it has them, so that a
+// schedule's runs can upload them to other nodes. It returns one line for each binary, with the file name that those
+// runs look for and the binary's path.
 func (h *Host) UploadHelpersForPlatforms(ctx context.Context, systems []string) ([]byte, error) {
 	var list []byte
 	for _, system := range systems {

@@ -55,8 +55,9 @@ func (d Disks) Sync(ctx context.Context, began time.Time) error {
 	return err
 }
 
-// LoadImagesAndSync calls load, which loads the images with the given IDs, and then flushes the file systems. If the host reboots or
-// any sync fails before that is done, PossiblyCorruptImages returns each of the IDs until it has been loaded successfully.
+// LoadImagesAndSync calls load, which loads the images with the given IDs, and then flushes the file systems. If the
+// host reboots or any sync fails before that is done, PossiblyCorruptImages returns each of the IDs until it has been
+// loaded successfully.
 func (d Disks) LoadImagesAndSync(ctx context.Context, ids []string, load func() error) error {
 	for _, id := range ids {
 		if !state.IsImageID(id) {

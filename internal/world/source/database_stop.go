@@ -24,9 +24,10 @@ type MemoryServer struct {
 	reader               *Reader
 	node                 string
 	server               state.LocalDatabase
-	login                *database.Login // login is nil until Save has looked up the credentials.
+	login                *database.Login // login is nil until SaveAndBlockWrites has looked up the credentials.
 	daemonTimeBeforeSave string          // daemonTimeBeforeSave is the Docker daemon's time just before the save.
-	savedAt              time.Time       // savedAt is the time at which Save blocked the writes, or zero if it has not.
+	// savedAt is the time at which SaveAndBlockWrites blocked the writes, or zero if it has not.
+	savedAt time.Time
 }
 
 // MemoryServer returns a controller for an in-memory database server on a node. It makes no connection.
@@ -34,8 +35,8 @@ func (r *Reader) MemoryServer(node, name string, server state.LocalDatabase) *Me
 	return &MemoryServer{Name: name, reader: r, node: node, server: server}
 }
 
-// SaveAndBlockWrites makes the server write its data to disk and block further writes, since clients that are not being stopped may
-// still send some.
+// SaveAndBlockWrites makes the server write its data to disk and block further writes, since clients that are not being
+// stopped may still send some.
 func (m *MemoryServer) SaveAndBlockWrites(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, memorySaveTimeout)
 	defer cancel()
@@ -56,9 +57,9 @@ func (m *MemoryServer) SaveAndBlockWrites(ctx context.Context) error {
 	return m.lostWritesError(err)
 }
 
-// ShutDownWhenSignalled waits until the Docker daemon signals the container to stop, and then shuts down a server that Save has saved. A
-// server that runs under a shell never gets the signal, so the daemon would wait for the whole grace period. A server
-// that exited any earlier would be restarted.
+// ShutDownWhenSignalled waits until the Docker daemon signals the container to stop, and then shuts down a server that
+// SaveAndBlockWrites has saved. A server that runs under a shell never gets the signal, so the daemon would wait for
+// the whole grace period. A server that exited any earlier would be restarted.
 func (m *MemoryServer) ShutDownWhenSignalled(ctx context.Context) error {
 	if m.savedAt.IsZero() {
 		return nil

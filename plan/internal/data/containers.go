@@ -22,7 +22,7 @@ const containersTimeout = 2 * time.Hour
 
 // Container is a standalone container that is restored from a backup.
 type Container struct {
-	Record state.BackupContainer // Held is the backup's record of the container.
+	Record state.BackupContainer // Record is the backup's record of the container.
 	Node   *cluster.Node         // Node is the node on which the container belongs now.
 }
 
@@ -440,8 +440,8 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 	})
 }
 
-// WarnOfContainersNotInBackup adds a hazard for the standalone containers whose data is restored, but whose definitions are not in
-// the backup.
+// WarnOfContainersNotInBackup adds a hazard for the standalone containers whose data is restored, but whose definitions
+// are not in the backup.
 func (p *Planner) WarnOfContainersNotInBackup(r Restore) {
 	var names []string
 	for _, d := range r.Sources {

@@ -115,8 +115,8 @@ func (p *Places) WarnOfDataNotInBackup(c *lineage.Candidate, target *cluster.Nod
 	}
 }
 
-// OtherBackupHolding returns the newest usable backup of the given block, other than current, that holds the source id, or nil. If
-// current is a safety copy, which belongs to no block, backups of any block qualify.
+// OtherBackupHolding returns the newest usable backup of the given block, other than current, that holds the source id,
+// or nil. If current is a safety copy, which belongs to no block, backups of any block qualify.
 func (p *Places) OtherBackupHolding(id string, current *state.Backup, block string) *state.Backup {
 	c := p.finder.NewestUsable(func(b *state.Backup) bool {
 		id := id
@@ -144,10 +144,10 @@ func (p *Places) otherBackupRemedy(id string, current *state.Backup) string {
 	return "Use another backup."
 }
 
-// TakeOverInterruptedRestores reconciles r with the interrupted restores that share its sources or services. An interrupted restore ends
-// together with r if r covers all that is left of it. Otherwise r takes over the parts of its own applications, and the
-// other applications stay stopped. Former returns a refusal if r would start an application without data that the
-// application is waiting for, unless -exclude names that data.
+// TakeOverInterruptedRestores reconciles r with the interrupted restores that share its sources or services. An
+// interrupted restore ends together with r if r covers all that is left of it. Otherwise r takes over the parts of its
+// own applications, and the other applications stay stopped. TakeOverInterruptedRestores returns a refusal if r would
+// start an application without data that the application is waiting for, unless -exclude names that data.
 func (p *Places) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *cluster.Unmet {
 	isBrought := func(source string) bool { return includesSource(r.Sources, source) }
 	isStopped := func(service string) bool {

@@ -26,7 +26,7 @@ type ImageLoad struct {
 	Nodes  []*cluster.Node
 	// WaitingServices lists the services that can't start until the image is loaded.
 	WaitingServices []string
-	OnlyIfMissing   bool // Fills is set if the image was not requested, and is only loaded where it is missing.
+	OnlyIfMissing   bool // OnlyIfMissing is set if the image was not requested, and is only loaded where it is missing.
 	// Tag, if set, is the local tag that the image gets instead of its own. The waiting services are pinned to it.
 	Tag string
 }
@@ -461,8 +461,8 @@ func describeUnavailableImage(image document.ServiceImage) string {
 	return "its image " + image.Pull + " is not in the backup, on its nodes or in a registry"
 }
 
-// RefuseUnavailableImages returns a refusal if the plan would stop a working service whose image is available nowhere, and otherwise
-// nil. For other services without an image, it adds a hazard.
+// RefuseUnavailableImages returns a refusal if the plan would stop a working service whose image is available nowhere,
+// and otherwise nil. For other services without an image, it adds a hazard.
 func (p *Images) RefuseUnavailableImages(goal cluster.Goal) *cluster.Unmet {
 	var reasons, parts []string
 	for _, image := range p.Plan.Images {

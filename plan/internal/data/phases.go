@@ -91,9 +91,9 @@ func (p *Planner) AddStopSteps(r Restore) {
 	p.addStopContainersSteps(r, p.containersToStop(r))
 }
 
-// AddImageAndFileSteps adds the steps that load the images and restore the volumes and directories. It returns r with only the dumps
-// and containers that are left for Define, because a recovery restores those of small applications here, before large
-// data.
+// AddImageAndFileSteps adds the steps that load the images and restore the volumes and directories. It returns r with
+// only the dumps and containers that are left for AddDumpAndDefinitionSteps, because a recovery restores those of small
+// applications here, before large data.
 func (p *Planner) AddImageAndFileSteps(r Restore) Restore {
 	objects := r.RequestedObjects()
 	p.addDefinitionSteps(r, objects.BeforeData)
@@ -151,8 +151,8 @@ func (p *Planner) restoreOntoJoiningHosts(r Restore) {
 	}
 }
 
-// AddDumpAndDefinitionSteps adds the steps that define database services and load their dumps, that restore networks and standalone
-// containers, and that define the remaining services.
+// AddDumpAndDefinitionSteps adds the steps that define database services and load their dumps, that restore networks
+// and standalone containers, and that define the remaining services.
 func (p *Planner) AddDumpAndDefinitionSteps(r Restore) {
 	objects := r.RequestedObjects()
 	p.addDefinitionSteps(r, objects.DatabaseServers)

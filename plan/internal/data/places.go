@@ -46,11 +46,12 @@ func resticRefusal(id string, lack state.ResticLack) *dataRefusal {
 
 // RestoredSource is a volume, directory or dump from a backup, together with its destination under the current configuration.
 type RestoredSource struct {
-	Source        state.BackupData // Held is the backup's record of the source.
-	Destination   cluster.Source   // Place is the destination. Its Quiesce field lists every service that uses the destination.
+	Source state.BackupData // Source is the backup's record of the source.
+	// Destination is where the data is restored. Its Quiesce field lists every service that uses it.
+	Destination   cluster.Source
 	Node          *cluster.Node
 	archive       state.StoredObject
-	OnlyIfMissing bool // Fills is set if the source was not requested, and is only restored where no data exists.
+	OnlyIfMissing bool // OnlyIfMissing is set if the source was not requested, and is only restored where no data exists.
 }
 
 // dataRefusal describes why one source can't be restored.
@@ -62,22 +63,22 @@ func (p *Places) RestorableSources(c *lineage.Candidate, wanted func(id string) 
 	return p.resolveSources(c, wanted, true)
 }
 
-// RestorableSourcesIgnoringSpace is like Restorable, for applications that are already down. A lack of free space is no reason to refuse:
-// the host rejects that one source, and the run continues with the other applications.
+// RestorableSourcesIgnoringSpace is like RestorableSources, for applications that are already down. A lack of free
+// space is no reason to refuse: the host rejects that one source, and the run continues with the other applications.
 func (p *Places) RestorableSourcesIgnoringSpace(c *lineage.Candidate, wanted func(id string) bool) ([]RestoredSource, *cluster.Unmet) {
 	return p.resolveSources(c, wanted, false)
 }
 
-// SourcesRestoredWithSwarm returns the sources of backup c that are restored together with the swarm, or a refusal. A lack of free
-// space is a reason to refuse only for a working swarm or a move, so that nothing is stopped for data that does not
-// fit.
+// SourcesRestoredWithSwarm returns the sources of backup c that are restored together with the swarm, or a refusal. A
+// lack of free space is a reason to refuse only for a working swarm or a move, so that nothing is stopped for data that
+// does not fit.
 func (p *Places) SourcesRestoredWithSwarm(c *lineage.Candidate) ([]RestoredSource, *cluster.Unmet) {
 	isWorking := p.Cluster.Quorum.IsSwarmUsable() && p.Cluster.Membership.Identity.Replaces == ""
 	return p.resolveSources(c, p.RestoredWithSwarmFilter(c), isWorking || p.Plan.Move != nil)
 }
 
-// resolveSources implements Restorable, Recoverable and SourcesRestoredWithSwarm. If mustFit is set, it refuses sources for which their
-// node has too little free space.
+// resolveSources implements RestorableSources, RestorableSourcesIgnoringSpace and SourcesRestoredWithSwarm. If mustFit
+// is set, it refuses sources for which their node has too little free space.
 func (p *Places) resolveSources(
 	c *lineage.Candidate, wanted func(id string) bool, mustFit bool,
 ) ([]RestoredSource, *cluster.Unmet) {

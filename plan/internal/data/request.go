@@ -147,27 +147,32 @@ const (
 
 // Restore is a request to restore applications into a target swarm. AddRestoreSteps plans it.
 type Restore struct {
-	ID                       string
-	Purpose                  Purpose
-	Reason                   string             // Why is the sentence that opens the description of the first step.
-	From                     *lineage.Candidate // From is the backup to restore, with its repository.
-	NewerBackupByApplication map[string]string  // Newer maps an application to the ID of the newer backup from which its parts are taken.
+	ID      string
+	Purpose Purpose
+	Reason  string             // Reason is the sentence that opens the description of the first step.
+	From    *lineage.Candidate // From is the backup to restore, with its repository.
+	// NewerBackupByApplication maps an application to the ID of the newer backup from which its parts are taken.
+	NewerBackupByApplication map[string]string
 	Target                   *Target
-	Manager                  *cluster.Node // Through is the manager that runs the changes to the swarm.
+	Manager                  *cluster.Node // Manager is the manager that runs the changes to the swarm.
 
-	Sources              []RestoredSource // List holds the volumes, directories and dumps to restore.
+	Sources              []RestoredSource // Sources holds the volumes, directories and dumps to restore.
 	Images               []ImageLoad
 	Containers           []Container
 	Objects              *Objects // Objects is nil if no service, secret, config or network is requested.
-	ReplacesExistingData bool     // Replace is set if existing data is moved aside instead of being kept.
+	ReplacesExistingData bool     // ReplacesExistingData is set if existing data is moved aside instead of being kept.
 	// WaitsForNoService is set if the backups hold only the swarm's state, so that the run waits for no service.
 	WaitsForNoService bool
 	ImagesUnreadable  bool // ImagesUnreadable is set if the backup's images and container definitions can't be read.
 
-	ServicesKeptStopped  []string // Withheld lists services that stay stopped until the restore ends, whatever they mount.
-	ContainersToStop     []string // Stopped lists the IDs of containers that are stopped for the restore, whatever they mount.
-	SupersededRestoreIDs []string // SupersededRestoreIDs lists the IDs of the interrupted restores that end together with this one.
-	// PartsTakenOverByRestoreID maps the ID of an interrupted restore to the sources and containers that this one takes over from it.
+	// ServicesKeptStopped lists services that stay stopped until the restore ends, whatever they mount.
+	ServicesKeptStopped []string
+	// ContainersToStop lists the IDs of containers that are stopped for the restore, whatever they mount.
+	ContainersToStop []string
+	// SupersededRestoreIDs lists the IDs of the interrupted restores that end together with this one.
+	SupersededRestoreIDs []string
+	// PartsTakenOverByRestoreID maps the ID of an interrupted restore to the sources and containers that this one takes
+	// over from it.
 	PartsTakenOverByRestoreID map[string][]string
 	// ExtraWait is what the run waits for besides the services and containers that the restore stops or creates.
 	ExtraWait document.ServiceWait
@@ -186,25 +191,27 @@ func (r Restore) RequestedObjects() Objects {
 // by when they run.
 type Objects struct {
 	// BeforeData runs before any source is restored, for services that stay stopped until then.
-	BeforeData            Definitions
-	DatabaseServers       Definitions           // Servers defines the database services into which dumps are loaded.
-	Networks              Definitions           // Networks defines the networks that standalone containers need.
-	Rest                  Definitions           // Rest defines all other objects.
-	Services              []document.ObjectBack // Services lists the services that the steps define and the run waits for.
-	ContainersLeftStopped []string              // ContainersLeftStopped lists the IDs of the containers that a rollback does not start again.
+	BeforeData      Definitions
+	DatabaseServers Definitions           // DatabaseServers defines the database services into which dumps are loaded.
+	Networks        Definitions           // Networks defines the networks that standalone containers need.
+	Rest            Definitions           // Rest defines all other objects.
+	Services        []document.ObjectBack // Services lists the services that the steps define and the run waits for.
+	// ContainersLeftStopped lists the IDs of the containers that a rollback does not start again.
+	ContainersLeftStopped []string
 }
 
 // Definitions is a group of steps that create or update swarm objects.
 type Definitions struct {
 	Steps           []Definition
-	ServicesToAdapt []string // Adapted lists the services whose specs are adapted to the target swarm after these steps.
+	ServicesToAdapt []string // ServicesToAdapt lists the services whose specs are adapted to the target swarm after these steps.
 }
 
 // Definition is a step that creates or updates swarm objects, and that has not been added to the plan yet.
 type Definition struct {
-	Node              *cluster.Node
-	Step              document.Step
-	ChangeDescription string // Changes describes how an existing service changes. It is set only if that needs an approval.
+	Node *cluster.Node
+	Step document.Step
+	// ChangeDescription describes how an existing service changes. It is set only if that needs an approval.
+	ChangeDescription string
 }
 
 // HasAnythingToRestore reports whether r restores any source, image or container.

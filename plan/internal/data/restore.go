@@ -375,7 +375,8 @@ func (p *Places) IsNeeded(b *state.Backup, held state.BackupData, wanted func(id
 	return !p.IsRedundantSource(b, held, wanted) && !p.IsEmptyAnonymousVolume(held)
 }
 
-// ServiceMountsAsData is like Uses, but ignores mounts of system directories above place, such as / for a monitoring agent.
+// ServiceMountsAsData is like ServiceMounts, but ignores mounts of system directories above place, such as / for a
+// monitoring agent.
 func ServiceMountsAsData(a *state.Application, place *cluster.Source) bool {
 	own := *a
 	own.Mounts = lists.Filter(a.Mounts, func(m state.DataMount) bool {
@@ -385,7 +386,8 @@ func ServiceMountsAsData(a *state.Application, place *cluster.Source) bool {
 	return ServiceMounts(&own, place)
 }
 
-// IsOnlyVisibleViaSystemMount reports whether service a can reach d only through a mount of a system directory above it, such as /.
+// IsOnlyVisibleViaSystemMount reports whether service a can reach d only through a mount of a system directory above
+// it, such as /.
 func (d RestoredSource) IsOnlyVisibleViaSystemMount(a *state.Application) bool {
 	place := &d.Destination
 	if storage := d.Node.Host.Storage; storage != nil && !ServiceMounts(a, place) {
@@ -418,8 +420,8 @@ func UnfinishedRollbackRefusal(goal cluster.Goal, r *cluster.PendingRestore, fla
 
 const anonymousVolumeKeptMessage = "The current anonymous volume is kept for at least a week"
 
-// IsEmptyAnonymousVolume reports whether held is a service's anonymous volume that had no files and is not named in -only. It need
-// not be restored, because the next task gets an empty volume without any change to the service.
+// IsEmptyAnonymousVolume reports whether held is a service's anonymous volume that had no files and is not named in
+// -only. It need not be restored, because the next task gets an empty volume without any change to the service.
 func (p *Places) IsEmptyAnonymousVolume(held state.BackupData) bool {
 	_, isOfService := held.ServiceVolume()
 	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 && held.Bytes == held.Files*state.EntryOverheadBytes &&
@@ -427,7 +429,8 @@ func (p *Places) IsEmptyAnonymousVolume(held state.BackupData) bool {
 	return isOfService && (held.Empty() || hasOnlyFolders) && !slices.Contains(p.In.Only, held.ID())
 }
 
-// ServicesWithRestoredAnonymousVolumes returns the services whose anonymous volumes are restored together with the swarm from backup c.
+// ServicesWithRestoredAnonymousVolumes returns the services whose anonymous volumes are restored together with the
+// swarm from backup c.
 func (p *Places) ServicesWithRestoredAnonymousVolumes(c *lineage.Candidate) (names []string) {
 	for _, held := range c.Backup.Data {
 		if v, isOfService := held.ServiceVolume(); isOfService && p.RestoredWithSwarmFilter(c)(held.ID()) && !p.IsEmptyAnonymousVolume(held) {
@@ -437,9 +440,9 @@ func (p *Places) ServicesWithRestoredAnonymousVolumes(c *lineage.Candidate) (nam
 	return names
 }
 
-// DescribeLostAnonymousVolume returns the warning that a service loses its anonymous volume held when Docker restarts on the surviving
-// manager n. The volume that stays on the host is newer than any backup. It returns "" for any other kind of source,
-// and for a cache.
+// DescribeLostAnonymousVolume returns the warning that a service loses its anonymous volume held when Docker restarts
+// on the surviving manager n. The volume that stays on the host is newer than any backup. It returns "" for any other
+// kind of source, and for a cache.
 func (p *Places) DescribeLostAnonymousVolume(b *state.Backup, held state.BackupData, n *cluster.Node) string {
 	v, isOfService := held.ServiceVolume()
 	if !isOfService || !n.IsManager() || held.Empty() || p.Cluster.Durability.IsDisposableCopy(held) {

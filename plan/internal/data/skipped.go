@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// WarnOfSkippedLogsAndCaches adds a hazard for each lost source that r leaves out because it looks like a log or a cache. That guess
-// can be wrong for a data store that requeen does not recognise.
+// WarnOfSkippedLogsAndCaches adds a hazard for each lost source that r leaves out because it looks like a log or a
+// cache. That guess can be wrong for a data store that requeen does not recognise.
 func (p *Planner) WarnOfSkippedLogsAndCaches(r Restore, isLost func(state.BackupData) bool) {
 	b := r.From.Backup
 	for _, held := range b.Data {

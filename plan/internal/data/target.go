@@ -103,12 +103,13 @@ func (p *Places) nodeAtBackupTime(b *state.Backup, name, id string) state.Backup
 type Target struct {
 	// Services are the swarm's services.
 	Services      []state.Application
-	ServicesKnown bool         // Known is false if the services are unknown because the backup was not opened.
+	ServicesKnown bool         // ServicesKnown is false if the services are unknown because the backup was not opened.
 	Nodes         []TargetNode // Nodes are the nodes that accept tasks.
 	Inactive      []TargetNode // Inactive lists the drained and paused nodes.
 	// JoiningNodes lists the hosts that get their data before they accept tasks, as when a host is replaced or in a move.
 	JoiningNodes []*cluster.Node
-	FormerNodes  []cluster.FormerNode // Formers are the nodes from the time of the backup, each with the node that replaces it.
+	// FormerNodes are the nodes from the time of the backup, each with the node that replaces it.
+	FormerNodes []cluster.FormerNode
 	// successors lists the replaced nodes in the form that the plan stores.
 	successors []document.Successor
 	// Successions lists the same replacements as successors, with the new nodes' IDs and hostnames.
@@ -368,8 +369,8 @@ func (p *Planner) AddAdaptServicesStep(r Restore, only []string) {
 	}
 }
 
-// AddAdaptStepForSome is like AddAdaptServicesStep, but changes only the services that mayChange accepts, and those whose anonymous volume
-// is replaced with a named one.
+// AddAdaptStepForSome is like AddAdaptServicesStep, but changes only the services that mayChange accepts, and those
+// whose anonymous volume is replaced with a named one.
 func (p *Planner) AddAdaptStepForSome(r Restore, mayChange func(state.Application) bool) {
 	images := lists.Map(r.Images, func(load ImageLoad) string { return load.Source.Image.Reference })
 	changes := func(a state.Application) bool {

@@ -5,9 +5,9 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// RefuseUnplaceableSources returns a refusal for the requested sources that are missing from backup b, or for which the configuration
-// declares no location. It returns nil if there are none. The check needs no running swarm, and repairing the swarm
-// does not change its result.
+// RefuseUnplaceableSources returns a refusal for the requested sources that are missing from backup b, or for which the
+// configuration declares no location. It returns nil if there are none. The check needs no running swarm, and repairing
+// the swarm does not change its result.
 func (p *Places) RefuseUnplaceableSources(b *state.Backup) *cluster.Unmet {
 	var refusals []dataRefusal
 	for _, held := range b.Data {

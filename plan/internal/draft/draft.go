@@ -27,15 +27,15 @@ type Draft struct {
 	Cluster       *cluster.Cluster
 	Plan          *document.Plan
 	Sim           *simulation.Simulation // Sim simulates the cluster's membership after the steps that have been added so far.
-	InitialMargin document.Margin        // Was is the quorum margin before the first step.
+	InitialMargin document.Margin        // InitialMargin is the quorum margin before the first step.
 	// BackupNeeds holds the status of each backup block. It is nil if the plan does not consider backups.
 	BackupNeeds []*cluster.Need
-	BusyNodes   []string // Busy lists the nodes on which another requeen run is active.
+	BusyNodes   []string // BusyNodes lists the nodes on which another requeen run is active.
 	Err         error    // Err is the first invariant violation that the simulation found in a step.
 	// ForecastWorld is the forecast of the swarm after the steps. It is nil unless the plan has a forecast.
 	ForecastWorld *forecast.World
 
-	findings []health.Finding // findings caches the result of Findings.
+	findings []health.Finding // findings caches the result of HealthFindings.
 	// unexpandedOnly is In.Only as the user typed it, before its selectors were expanded to sources.
 	unexpandedOnly []string
 }
@@ -84,7 +84,8 @@ func (p *Draft) WantsApplication(name string) bool {
 // IsRollback reports whether the plan is a rollback, which is the case if -only names an application.
 func (p *Draft) IsRollback() bool { return slices.ContainsFunc(p.In.Only, selection.IsApplication) }
 
-// TargetedBackupNeeds returns the status of the backup blocks that the plan covers: all of them, or only those that -target names.
+// TargetedBackupNeeds returns the status of the backup blocks that the plan covers: all of them, or only those that
+// -target names.
 func (p *Draft) TargetedBackupNeeds() []*cluster.Need {
 	return lists.Filter(p.BackupNeeds, func(n *cluster.Need) bool {
 		return !p.HasTargets() || slices.Contains(p.In.Targets, TargetBackup+n.Block.Name)

@@ -95,7 +95,8 @@ func LiveRestoreObstacle(v *cluster.Voter) cluster.Obstacle {
 	return cluster.Obstacle{}
 }
 
-// MissingUnlockKeyGoal returns the unmet goal for a manager that could not be unlocked, because the swarm's unlock key is not known.
+// MissingUnlockKeyGoal returns the unmet goal for a manager that could not be unlocked, because the swarm's unlock key
+// is not known.
 func (p *Checks) MissingUnlockKeyGoal(goal cluster.Goal, n *cluster.Node) *cluster.Unmet {
 	return &cluster.Unmet{
 		Code:  diag.NoUnlockKey,
@@ -116,8 +117,8 @@ func DescribeUnavailableKey(s schema.Secret) string {
 	return "not set"
 }
 
-// WarnOfStandaloneContainers adds a warning about the standalone containers that end when a step stops a node's engine. tasks is the
-// number of the node's containers that belong to the swarm, which are not counted.
+// WarnOfStandaloneContainers adds a warning about the standalone containers that end when a step stops a node's engine.
+// tasks is the number of the node's containers that belong to the swarm, which are not counted.
 func (p *Checks) WarnOfStandaloneContainers(step int, n *cluster.Node, tasks int) {
 	others := n.Host.Engine.Containers - tasks
 	if others > 0 && n.Host.Service.NoClient {

@@ -111,8 +111,8 @@ func (p *Planner) prefersBackupTo(survivor *cluster.Node) bool {
 	return log.Damage != nil && p.backupBeyond(log) != nil
 }
 
-// StartWorkersAndAwaitServices completes a recovery that starts or unlocks the existing managers. It adds the steps that start the
-// stopped workers and wait for the services.
+// StartWorkersAndAwaitServices completes a recovery that starts or unlocks the existing managers. It adds the steps
+// that start the stopped workers and wait for the services.
 func (p *Planner) StartWorkersAndAwaitServices() {
 	if r := p.Plan.Recovery; r == nil || r.Rung != document.RungStart || p.Sim.Margin().Spare < 0 {
 		return

@@ -287,9 +287,9 @@ func (p *strategyBase) restoreNewestCommand() string {
 	return "requeen plan -restore=latest"
 }
 
-// WarnOfInterruptedRecoveries adds warnings about what interrupted recoveries have left behind: prepared swarm directories that nothing
-// will use, and blocked engines that could be released instead of recovered. It adds none while a repository is locked,
-// because another run may be about to use them.
+// WarnOfInterruptedRecoveries adds warnings about what interrupted recoveries have left behind: prepared swarm
+// directories that nothing will use, and blocked engines that could be released instead of recovered. It adds none
+// while a repository is locked, because another run may be about to use them.
 func (p *Planner) WarnOfInterruptedRecoveries() {
 	if slices.ContainsFunc(p.Cluster.Observed.Repositories, func(r state.Repository) bool { return r.Lock != nil }) {
 		return

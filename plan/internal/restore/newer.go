@@ -34,8 +34,8 @@ func (n newerPartialBackup) includesService(a state.Application) bool {
 	return slices.Contains(n.applications, cmp.Or(a.Stack, a.Name))
 }
 
-// WithNewerPartialBackups returns base, a backup of the whole swarm, with each application replaced by its version in the newest good
-// partial backup. No newer backup is used if the user has named base by its ID.
+// WithNewerPartialBackups returns base, a backup of the whole swarm, with each application replaced by its version in
+// the newest good partial backup. No newer backup is used if the user has named base by its ID.
 func (p *Planner) WithNewerPartialBackups(base *lineage.Candidate) *lineage.Candidate {
 	var services []state.Application // They are unknown until the backup is decrypted.
 	if store := base.Backup.Opening.Content(); store != nil {

@@ -30,9 +30,9 @@ func (p *Planner) PlanAfterSwarmRestore(c *lineage.Candidate, target *cluster.No
 		Manager: target, Target: to}, nil)
 }
 
-// PlanAfterForceNewCluster adds the steps that recover the backed-up applications after a new cluster has been forced on a surviving
-// manager. Hosts that are new or were wiped get their data from the newest backup. Data that can't be restored is
-// reported as a fault, and does not block the swarm's recovery.
+// PlanAfterForceNewCluster adds the steps that recover the backed-up applications after a new cluster has been forced
+// on a surviving manager. Hosts that are new or were wiped get their data from the newest backup. Data that can't be
+// restored is reported as a fault, and does not block the swarm's recovery.
 func (p *Planner) PlanAfterForceNewCluster(c *lineage.Candidate, survivor *cluster.Node, to *data.Target) {
 	// The survivor has the current specs.
 	p.chooseNewerPartialBackups(c, to.Services, func(newerPartialBackup) string { return "" })
@@ -113,9 +113,9 @@ func (p *Planner) backsUpNoApplications() bool {
 	return len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b schema.Backup) bool { return b.Applications != nil })
 }
 
-// PlanAfterManagersStart adds the step that waits for the services after a swarm's managers have been started or unlocked. store is
-// the content of the Raft log, or nil if no log was read. The tasks in the log are ignored: if a node stopped before
-// the managers, its tasks are pending there or have moved away from their data.
+// PlanAfterManagersStart adds the step that waits for the services after a swarm's managers have been started or
+// unlocked. store is the content of the Raft log, or nil if no log was read. The tasks in the log are ignored: if a
+// node stopped before the managers, its tasks are pending there or have moved away from their data.
 func (p *Planner) PlanAfterManagersStart(through *cluster.Node, store *state.Store) {
 	if p.backsUpNoApplications() || store != nil && len(store.Applications) == 0 {
 		return

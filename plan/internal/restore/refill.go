@@ -76,8 +76,8 @@ func (p *Refill) joinableEmptyHosts() []*cluster.Node {
 	return slices.DeleteFunc(p.hosts.EmptyHosts(), func(n *cluster.Node) bool { return !p.hosts.CanJoin(n) })
 }
 
-// RestoresBeforeJoin reports whether data is restored to empty hosts before they join. It returns false if an interrupted recovery
-// is going to restore all their data anyway.
+// RestoresBeforeJoin reports whether data is restored to empty hosts before they join. It returns false if an
+// interrupted recovery is going to restore all their data anyway.
 func (p *Refill) RestoresBeforeJoin() bool {
 	return p.isEnabled() && (p.planner.pendingRecoveryRestore() == nil || p.MustPrecedePendingRestores())
 }

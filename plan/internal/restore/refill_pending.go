@@ -10,9 +10,9 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// MustPrecedePendingRestores reports whether the refill of a replacement host has to precede the continuation of interrupted restores
-// and recoveries. Those would join the host, or point constraints to it, while it lacks data that they do not restore.
-// This happens if a node was lost after its data had been restored.
+// MustPrecedePendingRestores reports whether the refill of a replacement host has to precede the continuation of
+// interrupted restores and recoveries. Those would join the host, or point constraints to it, while it lacks data that
+// they do not restore. This happens if a node was lost after its data had been restored.
 func (p *Refill) MustPrecedePendingRestores() bool {
 	if !p.isEnabled() {
 		return false

@@ -83,8 +83,8 @@ const PartMissing = "missing"
 // ObjectKinds lists the kinds of swarm objects that can be restored individually, in dependency order.
 var ObjectKinds = []string{"network", "config", "secret", "service"}
 
-// SelectsSwarmObjects reports whether a part selects individual objects of the swarm, as secret.NAME, stack.NAME, application.NAME
-// and "missing" do.
+// SelectsSwarmObjects reports whether a part selects individual objects of the swarm, as secret.NAME, stack.NAME,
+// application.NAME and "missing" do.
 func SelectsSwarmObjects(part string) bool {
 	if part == PartMissing {
 		return true

@@ -333,8 +333,9 @@ func canMoveWithTakes(r forecast.Result) bool {
 	return r.Service.Mode == state.ModeReplicated && isOnOneNode && !r.HomeNodes[0].IsLost()
 }
 
-// ConfigWithoutPostponedChanges returns a configuration in which the postponed nodes keep their observed role, availability, address
-// and labels. Newly declared labels are still added at once, because data may also move to those nodes.
+// ConfigWithoutPostponedChanges returns a configuration in which the postponed nodes keep their observed role,
+// availability, address and labels. Newly declared labels are still added at once, because data may also move to those
+// nodes.
 func (r Restraints) ConfigWithoutPostponedChanges(cfg *schema.Config, st *state.State) *schema.Config {
 	if len(r.postponedNodes) == 0 {
 		return cfg

@@ -11,7 +11,7 @@
 // A cut-over calls Catch instead, once for all its runs, and returns to the source cluster after the first signal.
 //
 // While a command observes, plans, waits for a lock or checks the applications, it changes nothing that has to be
-// finished. There a signal simply cancels the context (terminal.Interruptible), and the stage returns context.Canceled.
+// finished. There a signal simply cancels the context (terminal.CancelOnInterrupt), and the stage returns context.Canceled.
 // At the question for an approval, nothing catches the signal, and it ends the process.
 //
 // Is recognises both errors. After either, apply skips its check of the applications. operation.ExitStatus

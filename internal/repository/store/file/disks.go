@@ -119,7 +119,7 @@ func mountOf(path string) string {
 	return at
 }
 
-// What this machine has seen of a directory lies in a file of its own in Options.Seen: the
+// What this machine has seen of a directory lies in a file of its own in Options.SeenRepositoriesDir: the
 // directory, and where the disk or share with it was mounted. So several processes may
 // note what they see, and need no lock.
 

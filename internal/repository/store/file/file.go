@@ -41,7 +41,7 @@ const (
 // fileStore keeps objects in a directory.
 type fileStore struct {
 	root  string // absolute
-	seen  string // see store.Options.Seen
+	seen  string // see store.Options.SeenRepositoriesDir
 	disks disks
 	free  func(dir string) (int64, error) // bytes that may still be written
 

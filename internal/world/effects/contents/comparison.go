@@ -38,8 +38,9 @@ func (reader *Reader) backedUpContainerDefinitions(
 	return stored, nil
 }
 
-// BackedUpAndLiveContainerSpecs returns the specs that the given containers have in a backup, and the specs of the live containers
-// with the same names on a node. Both lists are in the order of ids. A container that does not exist has an empty spec.
+// BackedUpAndLiveContainerSpecs returns the specs that the given containers have in a backup, and the specs of the live
+// containers with the same names on a node. Both lists are in the order of ids. A container that does not exist has an
+// empty spec.
 func (reader *Reader) BackedUpAndLiveContainerSpecs(
 	ctx context.Context, repository, backup, node string, ids []string,
 ) (backedUp, live []state.Spec, err error) {

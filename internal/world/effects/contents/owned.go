@@ -16,9 +16,9 @@ import (
 	"github.com/requeen/requeen/internal/world/swarmobjects"
 )
 
-// RestorableApplicationPaths returns, with their sizes, the paths that applications own inside the backed-up directory q.Outer, and
-// that are missing on the node or were selected by the user. It adds what it observes of those paths to storage, which
-// may be nil.
+// RestorableApplicationPaths returns, with their sizes, the paths that applications own inside the backed-up directory
+// q.Outer, and that are missing on the node or were selected by the user. It adds what it observes of those paths to
+// storage, which may be nil.
 func (reader *Reader) RestorableApplicationPaths(
 	ctx context.Context, q state.OwnedQuery, storage *state.Storage,
 ) ([]state.OwnedPath, error) {

@@ -74,8 +74,8 @@ func (e *Effects) BlockServiceStarts(ctx context.Context, sandbox ports.Shape, s
 // absolute paths or the names of volumes in a sandbox.
 const printSmallFilesScript = `cd /var/lib/docker/volumes && for place; do find "$place" -maxdepth 5 -type f -size -128 -exec cat {} + | head -c 1000000; done`
 
-// FindUpstreamApplications returns the other applications that a workload in a sandbox seems to connect to. It looks for their host
-// names in the workload's mounted files, and among the words of the given log lines.
+// FindUpstreamApplications returns the other applications that a workload in a sandbox seems to connect to. It looks
+// for their host names in the workload's mounted files, and among the words of the given log lines.
 func (e *Effects) FindUpstreamApplications(
 	ctx context.Context, node string, c *BackupApplications, workload Workload, log []string,
 ) []string {

@@ -181,9 +181,10 @@ func QueryEngineWithSwarmID[T any](
 
 // ScheduleInstallation holds the files, secrets and settings that are installed on a host for scheduled backups.
 type ScheduleInstallation struct {
-	ConfigFiles         map[string][]byte // the configuration's files, by their paths relative to its directory
-	SecretValues        map[string][]byte // secret values, by the name of their variable or flag
-	PreservedValueNames []string          // the names of values that are unavailable on this machine, and stay unchanged on the host
+	ConfigFiles  map[string][]byte // the configuration's files, by their paths relative to its directory
+	SecretValues map[string][]byte // secret values, by the name of their variable or flag
+	// the names of values that are unavailable on this machine, and stay unchanged on the host
+	PreservedValueNames []string
 	SignKeys            map[string][]byte // the private signing keys, by the repository's label
 
 	Protection *state.Protection // describes what the schedule's backup block protects
@@ -232,8 +233,8 @@ type Options struct {
 	Repositories map[string]repository.Options // by the repository's name
 	Manifests    *repository.ManifestCache     // caches the manifests that the run has read; may be nil
 	Salvage      *repository.Salvage           // lets reads get past damage in a backup; may be nil
-	// HostsAccessDirectly is true for each repository, by name, that hosts access directly in all incremental backup blocks that use
-	// it.
+	// HostsAccessDirectly is true for each repository, by name, that hosts access directly in all incremental backup
+	// blocks that use it.
 	HostsAccessDirectly map[string]bool
 	// ConfiguredUnlockKey returns the swarm's unlock key from the configuration, and false if none is configured.
 	ConfiguredUnlockKey func() (key string, ok bool)
@@ -246,8 +247,8 @@ type Options struct {
 	DataPathAddr string
 	NewSwarm     SwarmInitOptions
 	ConfigFiles  []ConfigFile
-	// UnlockKeyPlaceholder is the placeholder that replaces the unlock key in the Files that a schedule has installed. A backup
-	// puts the real key back, so that it holds the files as the user wrote them.
+	// UnlockKeyPlaceholder is the placeholder that replaces the unlock key in the ConfigFiles that a schedule has
+	// installed. A backup puts the real key back, so that it holds the files as the user wrote them.
 	UnlockKeyPlaceholder string
 	// Schedule returns what must be installed on a host for the schedule of the backup block with the given label.
 	Schedule func(backup string) (ScheduleInstallation, error)

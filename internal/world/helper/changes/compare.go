@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Entry describes a file or directory that has changed since Observe recorded the baseline.
+// Entry describes a file or directory that has changed since RecordBaseline recorded the baseline.
 type Entry struct {
 	// Path is relative to the source's root, which is ".". If the source is a single file, Path is the file's name.
 	Path string
@@ -95,7 +95,7 @@ func (t *Tree) ChangedPaths() []string { return slices.Collect(maps.Keys(t.chang
 
 // CompareOptions holds the options for one attempt to bring the backup of a tree to a single point in time.
 type CompareOptions struct {
-	// CopiesDir is the directory that receives the copies of changed files. If Into is "", the tree is only compared.
+	// CopiesDir is the directory that receives the copies of changed files. If CopiesDir is "", the tree is only compared.
 	CopiesDir string
 	// IsPaused reports that the containers that write to the tree were paused before this attempt began.
 	IsPaused bool
@@ -104,8 +104,9 @@ type CompareOptions struct {
 // ErrCopyFailed reports that a changed file can't be copied. The data that restic has already read remain usable.
 var ErrCopyFailed = errors.New("its changed files can't be set aside")
 
-// CompareAndCopyChanges reports whether the files that restic has read, together with the copies of changed files, show the tree at a
-// single point in time. If the tree has changed again and options.Into is set, Settle copies the newly changed files.
+// CompareAndCopyChanges reports whether the files that restic has read, together with the copies of changed files, show
+// the tree at a single point in time. If the tree has changed again and options.CopiesDir is set, CompareAndCopyChanges
+// copies the newly changed files.
 func (t *Tree) CompareAndCopyChanges(ctx context.Context, options CompareOptions) (isConsistent bool, _ error) {
 	began := time.Now()
 	isSame, err := t.walkAndCompare()
@@ -205,7 +206,7 @@ const FreeSpaceReserve = 512 << 20
 // copyChunkSize is the number of bytes that are copied between two checks for a cancelled context.
 const copyChunkSize = 32 << 20
 
-// copyFile copies a regular file into the directory options.Into, and returns the copy's file name. If the file is a
+// copyFile copies a regular file into the directory options.CopiesDir, and returns the copy's file name. If the file is a
 // SQLite database that is mounted on its own, the copy also gets the transactions from the write-ahead log.
 func (t *Tree) copyFile(ctx context.Context, e *changedEntry, options CompareOptions) (name string, err error) {
 	from, err := t.root.OpenFile(e.Path, os.O_RDONLY|unix.O_NONBLOCK, 0)

@@ -55,7 +55,7 @@ type Tree struct {
 	Source
 	Size // Size is the source's size at the most recent walk.
 	// MountedSQLite is set if the source is a single SQLite file whose write-ahead log is inside a container. The
-	// caller sets it before calling Settle.
+	// caller sets it before calling CompareAndCopyChanges.
 	MountedSQLite MountedSQLiteFile
 	// DirsWithExcludedContent lists the directories whose whole content is excluded. A new entry in such a directory
 	// does not count as a change.

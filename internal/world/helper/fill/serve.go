@@ -30,7 +30,7 @@ type Request struct {
 	Dir     string // Dir is requeen's state directory on the host.
 	Attempt string
 	Places  []Place
-	Whole   []string // Whole lists the IDs of the completely unpacked targets. Only Lay uses it.
+	Whole   []string // Whole lists the IDs of the completely unpacked targets. Only MoveUnpackedNextToTargets uses it.
 	Cluster string   // Cluster names the cluster to which the advance copies belong.
 	Copies  []Copy
 	IsLast  bool // IsLast reports that the applications are stopped. Only PrepareCopies uses it.

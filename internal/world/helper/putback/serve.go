@@ -16,7 +16,7 @@ type Act string
 const (
 	Begin              Act = "begin"
 	Finish             Act = "finish"
-	DiscardStagedFiles Act = "drop" // Drop removes the staging directory without restoring anything.
+	DiscardStagedFiles Act = "drop" // DiscardStagedFiles removes the staging directory without restoring anything.
 )
 
 // Request is the JSON document that "host-helper put-back" reads from its standard input. The caller must hold the

@@ -156,7 +156,7 @@ func (s *Swap) replacedWorkingFiles(dir string) []*regexp.Regexp {
 }
 
 // PrepareCarryOver runs before the trees are swapped, and changes only the restored tree. It fails if an excluded entry could
-// not be carried over. If a database file is excluded, Prepare removes its journal files from the restored tree,
+// not be carried over. If a database file is excluded, PrepareCarryOver removes its journal files from the restored tree,
 // because they are older than the database.
 func (s *Swap) PrepareCarryOver() error {
 	top := lstatOrNil(s.restored, ".")
@@ -187,8 +187,8 @@ func (s *Swap) PrepareCarryOver() error {
 
 func sysStat(info fs.FileInfo) *syscall.Stat_t { return info.Sys().(*syscall.Stat_t) }
 
-// CarryOverExcluded runs after the trees are swapped, and moves the excluded entries from the old tree into the restored one. It can
-// be interrupted and repeated.
+// CarryOverExcluded runs after the trees are swapped, and moves the excluded entries from the old tree into the
+// restored one. It can be interrupted and repeated.
 func (s *Swap) CarryOverExcluded() error {
 	if s.restored == nil {
 		return errors.New("the restored data is gone")

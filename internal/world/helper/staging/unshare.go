@@ -11,9 +11,9 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// RemoveSharedHardLinks implements "host-helper unshare". After the restored tree has replaced the old one, it removes from the old
-// tree the files that are hard-linked with the restored tree, because the application's next writes
-// would change both. The files that differed remain.
+// RemoveSharedHardLinks implements "host-helper unshare". After the restored tree has replaced the old one, it removes
+// from the old tree the files that are hard-linked with the restored tree, because the application's next writes would
+// change both. The files that differed remain.
 func RemoveSharedHardLinks(oldTree, restoredTree string) error {
 	if !changes.IsOnLocalFileSystem(restoredTree) { // Builds create hard links only on local file systems.
 		return nil

@@ -9,8 +9,9 @@ import (
 // touch.
 const bulkLoginTimeout = 15 * time.Second
 
-// UseSeparateBulkConnections makes each later command with IsBulk open its own SSH connection. On the shared connection, every other
-// command would wait behind the megabytes that ssh has queued, which takes seconds on a slow link.
+// UseSeparateBulkConnections makes each later command with IsBulk open its own SSH connection. On the shared
+// connection, every other command would wait behind the megabytes that ssh has queued, which takes seconds on a slow
+// link.
 func (h *Host) UseSeparateBulkConnections() { h.separatesBulk.Store(true) }
 
 // startOnOwnConnection starts a bulk command over its own SSH connection. It returns nil if the command is not to have
