@@ -23,7 +23,8 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// This file decides how plan and apply end. An apply gets its exit status in three steps:
+// This file decides how plan and apply end. An apply gets its exit status in three steps, of which
+// Commands.checkAndReport takes the first two:
 //
 //  1. needsCheck decides whether the applications are checked. If not, the error of the last stage stands.
 //  2. applyError turns the results of the run and of the check into one error, or nil.

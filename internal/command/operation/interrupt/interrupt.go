@@ -2,20 +2,22 @@
 //
 // While steps run, Handler.Watch catches the signals:
 //
-//  1. The first signal closes a channel that package apply watches. It finishes the current step, restarts a manager
-//     that it has stopped, leaves the journal open, and returns apply.ErrInterrupted. The next apply finishes that run.
+//  1. The first signal closes a channel that package apply watches. It finishes the current step, and runs only those
+//     that must follow, such as the start of a manager that it has stopped. It leaves the journal open, and returns
+//     apply.ErrInterrupted. The next apply finishes that run.
 //  2. If the signal arrives during the last step, the run ends normally. Handler.Err then returns apply.ErrInterrupted
-//     to every later stage, so that no further plan is made, and no lock is waited for.
+//     to every later stage, so that no further plan is made, and no lock is waited for. If there is no such stage,
+//     apply checks the applications without waiting for them, and can succeed.
 //  3. A second signal ends the process at once, with a message about what may stay down.
 //
 // A cut-over calls Catch instead, once for all its runs, and returns to the source cluster after the first signal.
 //
 // While a command observes, plans, waits for a lock or checks the applications, it changes nothing that has to be
-// finished. There a signal simply cancels the context (terminal.CancelOnInterrupt), and the stage returns context.Canceled.
-// At the question for an approval, nothing catches the signal, and it ends the process.
+// finished. There a signal simply cancels the context (terminal.CancelOnInterrupt), and the stage returns
+// context.Canceled. At the question for an approval, nothing catches the signal, and it ends the process.
 //
-// Is recognises both errors. After either, apply skips its check of the applications. operation.ExitStatus
-// returns 130 for apply.ErrInterrupted, and 1 for context.Canceled.
+// Is recognises both errors. After either, apply skips its check of the applications. operation.ExitStatus returns 130
+// for apply.ErrInterrupted, and 1 for context.Canceled. A signal during the check of a successful run also gives 130.
 package interrupt
 
 import (
