@@ -132,7 +132,8 @@ func (r Relocation) rewriteRepository(all []editedBlock) (changes []string) {
 	}
 	if target.stringLiteral("url") != r.URL {
 		target.SetAttributeValue("url", cty.StringVal(r.URL))
-		changes = append(changes, fmt.Sprintf("Repository %q is now at %s. New backups are stored there too.", target.name, r.URL))
+		changes = append(changes,
+			fmt.Sprintf("Repository %q is now at %s. New backups are stored there too.", target.name, r.URL))
 	}
 	if r.Identity == "" {
 		return changes

@@ -70,7 +70,10 @@ var knownCauses = []knownCause{
 	{errorPhrases: []string{
 		"irreparable WAL error", "WAL error cannot be repaired", "is out of range [lastIndex(", "Was the raft log corrupted",
 	}, repair: ReplaceLog, origin: CausedBySwarmDirectory},
-	{errorPhrases: []string{"state.commit "}, isConfirmed: isIndexOutOfRangeError, repair: ReplaceLog, origin: CausedBySwarmDirectory},
+	{
+		errorPhrases: []string{"state.commit "}, isConfirmed: isIndexOutOfRangeError,
+		repair: ReplaceLog, origin: CausedBySwarmDirectory,
+	},
 
 	{errorPhrases: []string{"no space left on device"}, isConfirmed: hasFreeSpaceNow, repair: StartAgain},
 	{errorPhrases: []string{"no space left on device"}, repair: FixByHand},

@@ -73,7 +73,8 @@ func (n *Node) mayHaveMountSource(m state.DataMount, held state.BackupData) bool
 	case m.Shared:
 		return true
 	case s != nil && m.Type == state.MountVolume:
-		return slices.ContainsFunc(s.Volumes, func(v state.LocalVolume) bool { return state.MountSourceMatches(m.Source, v.Name) })
+		isMountSource := func(v state.LocalVolume) bool { return state.MountSourceMatches(m.Source, v.Name) }
+		return slices.ContainsFunc(s.Volumes, isMountSource)
 	case s != nil && s.Path(m.Source) != nil:
 		return !n.Content(&Source{Kind: state.DataDirectory, Path: m.Source}).IsMissingOrEmpty()
 	}

@@ -117,7 +117,8 @@ func (dh *DataHomes) inventoryHomes() (list []applications.Home) {
 			isGone := dh.membership.NodeOfHost(host) == nil &&
 				(dh.membership.isHostGone(host) || dh.membership.Node(host.Name) != nil)
 			list = append(list, applications.Home{
-				Service: h.Service, Kind: place.Kind, Subject: state.SourceVolumeOrPath(place.Name), Node: host.Name, IsHostLost: isGone,
+				Service: h.Service, Kind: place.Kind, Subject: state.SourceVolumeOrPath(place.Name),
+				Node: host.Name, IsHostLost: isGone,
 			})
 		}
 	}

@@ -14,7 +14,8 @@ func (dh *DataHomes) IsReportedAsReplaced(id string) bool {
 	isReplaced := func(d state.HomeDirectory) bool { return d.Fault.IsOtherDirectory() }
 	homes := lists.Filter(dh.All(), func(h Home) bool { return h.ID == id })
 	isOtherCase := func(h Home) bool { // the approval of one copy must not decide about other copies
-		hasOneCopy := len(h.Hosts) == 1 && slices.Equal(h.Hosts, homes[0].Hosts) && len(h.MisplacedHosts)+len(h.ConflictingCopies) == 0
+		hasOneCopy := len(h.Hosts) == 1 && slices.Equal(h.Hosts, homes[0].Hosts) &&
+			len(h.MisplacedHosts)+len(h.ConflictingCopies) == 0
 		return !hasOneCopy || !slices.ContainsFunc(h.FaultyDirectories, isReplaced)
 	}
 	return len(homes) > 0 && !slices.ContainsFunc(homes, isOtherCase) && dh.history.hasSuspectCopy(id)

@@ -113,7 +113,8 @@ type homeFinder struct {
 // hasUnclaimedData reports whether the home of a removed service still has data that no other service has taken over.
 func (f *homeFinder) hasUnclaimedData(h Home, others Homes) bool {
 	isKept := func(host state.HomeHost) bool {
-		return f.membership.NodeOfHost(host) != nil && !f.membership.NodeOfHost(host).Content(SourceFromID(h.ID)).IsMissingOrEmpty()
+		node := f.membership.NodeOfHost(host)
+		return node != nil && !node.Content(SourceFromID(h.ID)).IsMissingOrEmpty()
 	}
 	return slices.ContainsFunc(h.Hosts, isKept) && !slices.ContainsFunc(others, func(o Home) bool { return o.ID == h.ID })
 }

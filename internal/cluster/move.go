@@ -214,7 +214,8 @@ func (mr *MoveResolver) addMovedServices(m *Move) {
 		for _, name := range m.Targets() {
 			elsewhere[name] = state.SwarmNode{ID: "another", Hostname: "another"}
 		}
-		namesOldNode := !slices.Equal(placement.ConstraintsAfterMove(&m.Move, &state.State{}, s.Constraints, elsewhere), s.Constraints)
+		constraintsAfter := placement.ConstraintsAfterMove(&m.Move, &state.State{}, s.Constraints, elsewhere)
+		namesOldNode := !slices.Equal(constraintsAfter, s.Constraints)
 		if s.Scale != "" || namesOldNode {
 			m.Services = append(m.Services, s)
 		}

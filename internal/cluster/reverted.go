@@ -40,7 +40,8 @@ func (ss *Sources) RevertedParts(now time.Time) []state.RevertedPart {
 		return nil
 	}
 	return lists.Filter(ss.Observed.Swarm.Owed.Reverted, func(part state.RevertedPart) bool {
-		return ss.HasSourceOrApplication(part.ID) && !IsRestorePending(ss.Observed, part.ID) && !ss.history.HasBackupSinceRestore(part, now)
+		return ss.HasSourceOrApplication(part.ID) && !IsRestorePending(ss.Observed, part.ID) &&
+			!ss.history.HasBackupSinceRestore(part, now)
 	})
 }
 

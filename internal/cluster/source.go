@@ -172,7 +172,8 @@ func (ss *Sources) applyDefaults(s *Source, b *schema.Backup) {
 	s.Applications = ss.workloads.applicationsOfSource(s)
 	s.Consistency = state.DataLive
 	others := s.Applications[min(1, len(s.Applications)):]
-	if applications.MayHoldSeveralApplications(state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.Found, OtherApplications: others}) {
+	asBackedUp := state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.Found, OtherApplications: others}
+	if applications.MayHoldSeveralApplications(asBackedUp) {
 		s.OwnedPaths = slices.DeleteFunc(ss.workloads.OwnedPathsIn(s), func(o state.OwnedPath) bool {
 			return state.IsPathWithinAny(path.Join(s.Path, o.Path), s.inventoryEntry.NestedPaths())
 		})

@@ -107,7 +107,8 @@ func (loc *Locator) holderOfAllData(b *state.Backup, nodeID string) *Node {
 // belongs on the named node.
 func (loc *Locator) hasOtherCopyForNode(b *state.Backup, held state.BackupData, node string) bool {
 	return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
-		isCopy := o.Kind == held.Kind && o.Name != held.Name && state.SourceVolumeOrPath(o.Name) == state.SourceVolumeOrPath(held.Name)
+		isCopy := o.Kind == held.Kind && o.Name != held.Name &&
+			state.SourceVolumeOrPath(o.Name) == state.SourceVolumeOrPath(held.Name)
 		if !isCopy || o.Missing || loc.homes.IsOldCopy(b, o) {
 			return false
 		}

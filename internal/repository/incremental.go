@@ -236,7 +236,10 @@ func (in *Incremental) ServeBackup(ctx context.Context, parent string, run resti
 	serve := in.restic.RunDirectBackup
 	if !in.HostUploadsDirectly {
 		serve = func(ctx context.Context, run restic.RemoteRunner) (restic.AddedData, error) {
-			access := restic.Access{MayAdd: true, VisibleSnapshots: []string{parent}, OtherHostsUploadConcurrently: in.OtherHostsUploadConcurrently}
+			access := restic.Access{
+				MayAdd: true, VisibleSnapshots: []string{parent},
+				OtherHostsUploadConcurrently: in.OtherHostsUploadConcurrently,
+			}
 			return in.restic.Serve(ctx, access, run)
 		}
 	}

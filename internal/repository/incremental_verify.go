@@ -143,7 +143,8 @@ func (r *Repository) VerifySource(ctx context.Context, id string, d state.Backup
 	switch repo := r.resticRepository(o.Snapshot.Repository, password); {
 	case d.Folder == "":
 		_, err = r.verifySnapshot(ctx, repo, o.Snapshot.ID, false)
-	case d.Bytes <= maxFullCheckBytes || repo.RecordedDamage(ctx) != nil || repo.CheckSnapshotStructure(ctx, o.Snapshot.ID) != nil:
+	case d.Bytes <= maxFullCheckBytes || repo.RecordedDamage(ctx) != nil ||
+		repo.CheckSnapshotStructure(ctx, o.Snapshot.ID) != nil:
 		err = r.recordResticDamageOnce(ctx, o.Snapshot.Repository, repo.VerifyAllData(ctx, o.Snapshot.ID, d.Folder, r.opts.Reads))
 	}
 	if err != nil {

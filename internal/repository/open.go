@@ -111,7 +111,8 @@ func Open(_ context.Context, o Options) (*Repository, error) {
 		return nil, err
 	}
 	r := &Repository{
-		name: o.Name, url: redactURL(o.URL), cluster: o.Cluster, opts: o, store: store.WithCache(o.Outage.Wrap(store.Logged(s, o.Name)), o.Upkeep.ObjectCacheDir()),
+		name: o.Name, url: redactURL(o.URL), cluster: o.Cluster, opts: o,
+		store:       store.WithCache(o.Outage.Wrap(store.Logged(s, o.Name)), o.Upkeep.ObjectCacheDir()),
 		compressors: archive.Compressors(), clock: wait.RealClock, identity: o.IdentityFile,
 	}
 	r.opts.URL = o.urlWithAsOf()

@@ -63,7 +63,8 @@ func (s *Salvaged) DescribeLoss(d state.BackupData) string {
 // versions. It is a *PartialLossError unless the whole source is lost.
 func (s *Salvaged) LossError(ctx context.Context, d state.BackupData) error {
 	if s.IsAllLost() {
-		return s.repo.refuse(repoerr.ErrDigest, d.ID()+" can't be read", s.DescribeLoss(d), s.SuggestLastIntactBackup(ctx, d), nil)
+		return s.repo.refuse(repoerr.ErrDigest, d.ID()+" can't be read", s.DescribeLoss(d),
+			s.SuggestLastIntactBackup(ctx, d), nil)
 	}
 	err := s.repo.refuse(repoerr.ErrDigest, "a part of "+d.ID()+" can't be read", s.DescribeLoss(d),
 		s.SuggestOlderVersions(ctx, d, downloadFilesCommand), nil)

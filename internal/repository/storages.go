@@ -44,7 +44,10 @@ func openStore(o Options) (store.Store, error) {
 	if open == nil {
 		open = storeOpenersByScheme[u.Scheme]
 	}
-	s := open(store.Options{URL: u, RedactedURL: redactURL(o.URL), SeenRepositoriesDir: o.Seen, NoNewBackups: o.NoNewBackups, RetryBusyListings: o.Patient})
+	s := open(store.Options{
+		URL: u, RedactedURL: redactURL(o.URL), SeenRepositoriesDir: o.Seen,
+		NoNewBackups: o.NoNewBackups, RetryBusyListings: o.Patient,
+	})
 	if o.AsOf != "" {
 		s = newAsOfStore(s, o)
 	}

@@ -67,7 +67,9 @@ var (
 	hostNamePatterns = []*regexp.Regexp{
 		regexp.MustCompile(`(?://|@?tcp\(|@)([\w.:,-]+/?)`),
 		regexp.MustCompile(`([\w.-]+:\d+\b|\btasks\.[\w.-]+)`),
-		regexp.MustCompile(`(?:(?:host|hostname|server|addr|address|url|uri|endpoint|broker|node|seed|upstream|backend|data source)(?:e?s)?(?:_?\d+)?["']?\s*[=:]|(?:^|\s)(?:-h|--?[\w.-]*(?:host|server))\s)[\s"'\[]*([\w.:,-]+/?)`),
+		regexp.MustCompile(`(?:(?:host|hostname|server|addr|address|url|uri|endpoint|broker|node|seed|upstream|` +
+			`backend|data source)(?:e?s)?(?:_?\d+)?["']?\s*[=:]|` +
+			`(?:^|\s)(?:-h|--?[\w.-]*(?:host|server))\s)[\s"'\[]*([\w.:,-]+/?)`),
 	}
 )
 

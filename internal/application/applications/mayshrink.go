@@ -43,7 +43,10 @@ func (l shrinkLabels) allowance() (s ShrinkAllowance) {
 // ShrinkAllowanceOf returns the parts of a volume or directory that may shrink without a warning, according to the
 // applications block a and to labels. d may be discovered or declared.
 func (inv *Inventory) ShrinkAllowanceOf(d schema.Data, a *schema.Applications) ShrinkAllowance {
-	s := ShrinkAllowance{FilePatterns: slices.Clone(a.MayShrinkFiles), CoversWholeSource: state.AnyPatternMatches(a.MayShrink, d.ID())}
+	s := ShrinkAllowance{
+		FilePatterns:      slices.Clone(a.MayShrinkFiles),
+		CoversWholeSource: state.AnyPatternMatches(a.MayShrink, d.ID()),
+	}
 	dir := d.Path
 	for i := range inv.Sources {
 		o := &inv.Sources[i]
@@ -60,7 +63,8 @@ func (inv *Inventory) ShrinkAllowanceOf(d schema.Data, a *schema.Applications) S
 			s.CoversWholeSource = s.CoversWholeSource || own.CoversWholeSource
 			s.FilePatterns = append(s.FilePatterns, own.FilePatterns...)
 		} else if inner := o.hostPath(); d.Path != "" && state.IsPathWithin(inner, d.Path) {
-			s.FilePatterns = append(s.FilePatterns, o.shrinkAllowance(a).patternsPrefixedWith(strings.TrimPrefix(inner, d.Path))...)
+			prefix := strings.TrimPrefix(inner, d.Path)
+			s.FilePatterns = append(s.FilePatterns, o.shrinkAllowance(a).patternsPrefixedWith(prefix)...)
 		}
 	}
 	for _, named := range literalDirectoryPaths(a.MayShrink, d.Node) {
@@ -76,7 +80,9 @@ func (inv *Inventory) ShrinkAllowanceOf(d schema.Data, a *schema.Applications) S
 
 func (s *Source) shrinkAllowance(a *schema.Applications) ShrinkAllowance {
 	own := s.shrinkLabels.allowance()
-	own.CoversWholeSource = own.CoversWholeSource || state.AnyPatternMatches(a.MayShrink, s.ID()) || state.AnyPatternMatches(a.MayShrink, s.idWithNode())
+	if state.AnyPatternMatches(a.MayShrink, s.ID()) || state.AnyPatternMatches(a.MayShrink, s.idWithNode()) {
+		own.CoversWholeSource = true
+	}
 	return own
 }
 

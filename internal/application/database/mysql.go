@@ -22,7 +22,8 @@ var mySQL = Kind{
 	Name: MySQL, DisplayName: "MySQL", Script: mySQLScript, SupportsReplication: true,
 	Server: innoDBServer(false),
 	Tool: BackupTool{
-		Method: ByClone, Description: "by its clone plugin", RequiredFiles: []string{"ibdata1", "mysql.ibd"}, UsesScratchDirectory: true,
+		Method: ByClone, Description: "by its clone plugin",
+		RequiredFiles: []string{"ibdata1", "mysql.ibd"}, UsesScratchDirectory: true,
 	},
 	SupportsDump: true,
 	DumpMarkers:  DumpMarkers{Begin: "-- MySQL dump ", End: "-- Dump completed"},
@@ -52,6 +53,7 @@ func innoDBServer(hasAria bool) Server {
 			hasLog := d["ib_logfile0"].IsFile || d["#innodb_redo"].IsDirectory
 			return !d["ibdata1"].IsFile || !hasLog
 		},
-		DataFilePattern: regexp.MustCompile(`\.(ibd|ibu|frm|sdi|MYD|MAD)$|(^|/)(ibdata|ib_logfile|#ib_redo|undo_?\d|aria_log)[^/]*$`),
+		DataFilePattern: regexp.MustCompile(
+			`\.(ibd|ibu|frm|sdi|MYD|MAD)$|(^|/)(ibdata|ib_logfile|#ib_redo|undo_?\d|aria_log)[^/]*$`),
 	}
 }

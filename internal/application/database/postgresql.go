@@ -60,10 +60,14 @@ var postgreSQL = Kind{
 		HasFilesOutsideDataDirectory: func(d DirectoryEntries) bool {
 			return d["base"].IsLink || d["pg_wal"].IsLink || d["pg_tblspc"].HasEntries
 		},
-		DataFilePattern: regexp.MustCompile(`^(base|global|pg_(wal|xlog|xact|clog|multixact|commit_ts|twophase|logical|tblspc))/`),
+		DataFilePattern: regexp.MustCompile(
+			`^(base|global|pg_(wal|xlog|xact|clog|multixact|commit_ts|twophase|logical|tblspc))/`),
 	},
-	Tool: BackupTool{Method: ByBaseBackup, Description: "by pg_basebackup", DiscardedFile: "backup_manifest", FollowedLogSymlink: "pg_wal",
-		RequiredFiles: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"}},
+	Tool: BackupTool{
+		Method: ByBaseBackup, Description: "by pg_basebackup",
+		DiscardedFile: "backup_manifest", FollowedLogSymlink: "pg_wal",
+		RequiredFiles: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"},
+	},
 	Omissions: []Omission{
 		// A server empties its unlogged tables whenever it recovers from its WAL.
 		{SurveyKeyword: "unlogged", Description: "the rows of its unlogged tables"},

@@ -64,11 +64,14 @@ func ProcessProbes() (list []ProcessProbe) {
 			at := slices.IndexFunc(list, func(p ProcessProbe) bool { return p.Process == name })
 			if at < 0 {
 				at = len(list)
-				list = append(list, ProcessProbe{Process: name, LockFile: k.Server.LockFile, AppendOnlyLogPattern: k.Server.AppendOnlyLogPattern})
+				list = append(list, ProcessProbe{
+					Process: name, LockFile: k.Server.LockFile, AppendOnlyLogPattern: k.Server.AppendOnlyLogPattern,
+				})
 			}
 			p := &list[at]
 			p.NeedsListenAddresses = p.NeedsListenAddresses || k.Server.NeedsListenAddresses
-			p.EntriesToInspect = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.EntriesToInspect, k.Server.EntriesToInspect))))
+			entries := slices.Concat(p.EntriesToInspect, k.Server.EntriesToInspect)
+			p.EntriesToInspect = slices.Compact(slices.Sorted(slices.Values(entries)))
 		}
 	}
 	return list

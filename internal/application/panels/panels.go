@@ -65,15 +65,16 @@ var Known = []Panel{{
 	RedeployAction:      "Saving an app in CapRover",
 	RevertInstruction: "Before you save anything in CapRover, revert the app in its Version History, unless this " +
 		"version is already the current one",
-	DeletedApplicationNote: "An app that was deleted in CapRover is not listed, and its site answers 404. Don't create it again: " +
-		"that replaces the restored service.",
+	DeletedApplicationNote: "An app that was deleted in CapRover is not listed, and its site answers 404. " +
+		"Don't create it again: that replaces the restored service.",
 	ReloadInstruction: ", then save the app in CapRover",
 }, {
 	Name: "Dokploy", serviceName: "dokploy",
 	supportServices:    []string{"dokploy-postgres", "dokploy-redis", "dokploy-traefik"},
 	applicationNetwork: "dokploy-network", projectsDirectory: "/etc/dokploy/compose",
-	RecordService:          "dokploy-postgres",
-	NewAddressInstruction:  `If the address has changed, correct "Server IP" in its settings, or generated domains point to the old host.`,
+	RecordService: "dokploy-postgres",
+	NewAddressInstruction: `If the address has changed, correct "Server IP" in its settings, ` +
+		"or generated domains point to the old host.",
 	RedeployAction:         "Reload or the next deployment, even an automatic one after a push,",
 	RevertInstruction:      "Before that, revert the commit, variables, file mounts and Compose file in Dokploy",
 	DeletedApplicationNote: "An application that was deleted in Dokploy is not listed. Creating it again gives it another name.",
@@ -82,8 +83,8 @@ var Known = []Panel{{
 	projectsDirectory: "/data/compose",
 	RedeployAction:    "Updating a stack in Portainer, even automatically from Git,",
 	RevertInstruction: "Before Portainer updates the stack, correct its file in the editor or in Git",
-	DeletedApplicationNote: "A stack that was deleted in Portainer runs, but Portainer has only limited control of it, and refuses " +
-		"to create a new stack with that name.",
+	DeletedApplicationNote: "A stack that was deleted in Portainer runs, but Portainer has only limited control " +
+		"of it, and refuses to create a new stack with that name.",
 }}
 
 // DatabaseServicesByPanel maps a panel's service to the database services that the panel connects to by hard-coded names.

@@ -16,7 +16,8 @@ type NodeMessage struct{ Node, Text string }
 func MergeNodeMessages(list []NodeMessage) []string {
 	var texts []string
 	for _, group := range GroupBy(list, func(t NodeMessage) string { return MaskNodeInMessage(t.Text, t.Node) }) {
-		texts = append(texts, AppendAlsoTrueFor(group[0].Text, OtherNodeNames(group, func(t NodeMessage) string { return t.Node })))
+		otherNodes := OtherNodeNames(group, func(t NodeMessage) string { return t.Node })
+		texts = append(texts, AppendAlsoTrueFor(group[0].Text, otherNodes))
 	}
 	return texts
 }

@@ -31,7 +31,8 @@ func (v Verdict) NeedsApproval() bool {
 
 // MayBeMirrored reports whether the only conflicts are changes that another program may have made.
 func (v Verdict) MayBeMirrored() bool {
-	return len(v.ConflictingCopies) > 0 && !slices.ContainsFunc(v.ConflictingCopies, func(c Copy) bool { return c.Role != Unexplained })
+	isExplained := func(c Copy) bool { return c.Role != Unexplained }
+	return len(v.ConflictingCopies) > 0 && !slices.ContainsFunc(v.ConflictingCopies, isExplained)
 }
 
 // ConflictingHosts returns the hosts of the conflicting copies that have no task.
@@ -49,7 +50,8 @@ func (b Binding) Verdict(o Observation) (v Verdict) {
 	v.ConflictingCopies = lists.Filter(b.conflictingCopies(), func(c Copy) bool { return !o.node(c.Host).HasAssignedTask })
 	for _, c := range homes {
 		if fault := b.homeDirectoryFault(c, o.node(c.Host)); fault != "" {
-			v.FaultyDirectories = append(v.FaultyDirectories, state.HomeDirectory{Node: c.Host.Name, Identity: c.Directory, Fault: fault})
+			faulty := state.HomeDirectory{Node: c.Host.Name, Identity: c.Directory, Fault: fault}
+			v.FaultyDirectories = append(v.FaultyDirectories, faulty)
 		}
 	}
 	v.StartHosts = v.MisplacedHosts

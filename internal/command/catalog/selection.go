@@ -146,7 +146,8 @@ func (o Catalog) latest(lists []state.Repository, before time.Time, checks bool,
 		return refuse(diag.BackupUnread, unknown, "It may be "+b.ID+": "+words.Sentence(b.Problem.Text),
 			words.Sentence(b.Problem.Remedy)+" Or use the ID of a verified backup: requeen backup list")
 	case c.IsAmbiguous():
-		return refuse(diag.BackupUnfit, unknown, words.Capital(words.Sentence(c.DescribeAmbiguity())), "instead of latest, type the ID of the real swarm's backup")
+		return refuse(diag.BackupUnfit, unknown, words.Capital(words.Sentence(c.DescribeAmbiguity())),
+			"instead of latest, type the ID of the real swarm's backup")
 	case c.Latest == nil: // no plan restores any, but the newest can still be shown, checked or read
 		for _, n := range c.NewerSkipped {
 			fault := lineage.UnusableReason(n.Backup, now)

@@ -127,7 +127,8 @@ func (d *drillRun) missingUpstreams(ctx context.Context, found *drillProblem) (n
 			continue
 		}
 		networkErrors := lists.Filter(found.log, networkErrorPattern.MatchString)
-		names = append(names, d.sandboxEffects.Drills.FindUpstreamApplications(ctx, d.proof.Node, d.contents, w, networkErrors)...)
+		upstream := d.sandboxEffects.Drills.FindUpstreamApplications(ctx, d.proof.Node, d.contents, w, networkErrors)
+		names = append(names, upstream...)
 	}
 	return lists.Filter(names, func(name string) bool {
 		return !slices.Contains(d.startedApplications(), name) && len(d.contents.SelectForDrill(name).NotStarted) == 0
@@ -292,7 +293,8 @@ func (d *drillRun) restore(ctx context.Context) *drillProblem {
 	for _, held := range d.contents.SelectForDrill(d.Application).Backup.Data {
 		if held.Image != nil && d.provedFingerprint == d.proof.Fingerprint {
 			// If the node can't provide the image, the restore downloads it from the repository.
-			_ = d.driller.cachingEffects().Restores.CopyImageToSandbox(ctx, d.proof.Node, held.Image.ID, d.sandboxEffects.Restores)
+			restores := d.driller.cachingEffects().Restores
+			_ = restores.CopyImageToSandbox(ctx, d.proof.Node, held.Image.ID, d.sandboxEffects.Restores)
 		}
 	}
 	journal, err := privatedir.New(ctx, "drill")

@@ -155,8 +155,8 @@ func (p *page) writeSearchResults(found SearchResult, err error) {
 		}
 		p.writeMarkup(`<tr><td><a href="{}">{}</a><small>{}</small></td><td class="wide">{}</td>`+
 			`<td>{}<small>in {} since {}</small></td><td class="number">{}</td></tr>`+"\n", v.pageURL(to), v.Path, v.Source,
-			changed, p.formatBackupTime(v.Backup), words.Count(v.BackupCount, "backup", "backups"), p.formatBackupTime(v.FirstBackup),
-			size)
+			changed, p.formatBackupTime(v.Backup), words.Count(v.BackupCount, "backup", "backups"),
+			p.formatBackupTime(v.FirstBackup), size)
 	}
 	p.endTable()
 }

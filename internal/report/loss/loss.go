@@ -199,7 +199,8 @@ func (s *lossPredictor) recordDataLoss(l *document.Loss, replicated []string) {
 	}
 	for _, p := range sources {
 		switch {
-		case !slices.Contains(l.Nodes, p.Node), p.IsOnNetworkShare, p.Kind == state.DataImage, slices.Contains(replicated, p.ID()):
+		case !slices.Contains(l.Nodes, p.Node), p.IsOnNetworkShare, p.Kind == state.DataImage,
+			slices.Contains(replicated, p.ID()):
 		case slices.Contains(s.droppedSources, p.ID()), p.NewestBackup == nil && !p.IsExcluded:
 			l.Unsaved = append(l.Unsaved, p.ID())
 		case p.NewestBackup != nil:

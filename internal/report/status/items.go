@@ -37,7 +37,8 @@ func (r *Report) MergedFindings(all bool) (problems, notes []Finding) {
 		case !all && f.Severity == Note && f.topic != nil:
 			return string(f.topic.kind)
 		}
-		return fmt.Sprint(f.Severity, "\n", f.Code, "\n", words.MaskNodeInMessage(f.Text, f.Node), "\n", words.MaskNodeInMessage(f.Remedy, f.Node))
+		return fmt.Sprint(f.Severity, "\n", f.Code, "\n",
+			words.MaskNodeInMessage(f.Text, f.Node), "\n", words.MaskNodeInMessage(f.Remedy, f.Node))
 	}) {
 		f := group[0] // the most severe finding
 		switch {

@@ -24,7 +24,8 @@ func (j *judge) checkProtection() {
 		}
 		// These kinds are skipped, because the findings on backup blocks, unprotected sources and services cover them
 		// in more detail.
-		if !slices.Contains([]verdict.Kind{verdict.Overdue, verdict.NewApplication, verdict.NotIncluded, verdict.Misplaced}, f.Kind) {
+		skippedKinds := []verdict.Kind{verdict.Overdue, verdict.NewApplication, verdict.NotIncluded, verdict.Misplaced}
+		if !slices.Contains(skippedKinds, f.Kind) {
 			j.add(Finding{
 				Severity: severity, Code: f.Code, Node: f.Node, Text: f.Text() + ".", Remedy: f.Remedy(), because: f.Because,
 				follows: j.rootCauseOfFlaw(f),

@@ -143,7 +143,8 @@ func (r Repository) Prune(ctx context.Context, c Contents, needed []string, read
 	}
 	prune := func(repack int64) error {
 		args := []string{"prune", "--quiet", "--max-unused=" + unused, "--max-repack-size=" + strconv.FormatInt(repack, 10)}
-		_, err := r.Run(ctx, Access{VisibleSnapshots: needed, MayAdd: true, MayRemove: true, OnBytesRead: reads}, Command{Args: args})
+		access := Access{VisibleSnapshots: needed, MayAdd: true, MayRemove: true, OnBytesRead: reads}
+		_, err := r.Run(ctx, access, Command{Args: args})
 		return err
 	}
 	err := prune(max(c.Bytes/maxRepackDivisor, minRepackLimitBytes))

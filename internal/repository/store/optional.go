@@ -41,7 +41,9 @@ type RootLister interface {
 // UploadSweeper is implemented by stores in which interrupted multipart uploads take up space without being listed.
 type UploadSweeper interface {
 	// AbortAbandonedUploads aborts the unfinished uploads below prefix that isAbandoned selects, and returns their keys.
-	AbortAbandonedUploads(ctx context.Context, prefix string, isAbandoned func(key string, begun time.Time) bool) ([]string, error)
+	AbortAbandonedUploads(
+		ctx context.Context, prefix string, isAbandoned func(key string, begun time.Time) bool,
+	) ([]string, error)
 }
 
 // As returns s as the optional interface T, and reports whether the backend implements T. It looks through the wrappers

@@ -136,7 +136,8 @@ func (s *service) certainLoadOn(n *Node) (load placement.Load) {
 // rejectingFilter returns the scheduler filter that is certain to reject node n for a task of the service, or nil if
 // none is.
 func (s *service) rejectingFilter(n *Node) placement.Refusal {
-	if r := s.schedulingRequirements().CheckPlatformAndPlugins(n.filterProperties()); r != nil || !s.schedulingRequirements().CompetesForCapacity() {
+	if r := s.schedulingRequirements().CheckPlatformAndPlugins(n.filterProperties()); r != nil ||
+		!s.schedulingRequirements().CompetesForCapacity() {
 		return r
 	}
 	return s.schedulingRequirements().CheckCapacity(n.filterProperties(), s.certainLoadOn(n))

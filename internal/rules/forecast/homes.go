@@ -98,7 +98,8 @@ func (s *service) recordedHome(t *task) (home *Node, isRecorded bool) {
 func (r *Result) detectMisplacement() bool {
 	s, w := r.service, r.service.world
 	for _, h := range s.dataHomes() {
-		stays := lists.Filter(w.nodesOfHosts(h.MisplacedHosts), func(n *Node) bool { return slices.Contains(s.currentNodes(), n) })
+		isCurrent := func(n *Node) bool { return slices.Contains(s.currentNodes(), n) }
+		stays := lists.Filter(w.nodesOfHosts(h.MisplacedHosts), isCurrent)
 		if len(stays) == 0 {
 			continue
 		}
@@ -120,7 +121,8 @@ func (r *Result) detectMisplacement() bool {
 	r.Outcome, r.IsCausedByChanges, r.NodeWithAllData = document.WithoutData, false, nil
 	r.Text = fmt.Sprintf("runs on %s without %s.", words.Some(nodeNames(r.NodesWithoutData)), r.describeDataLocation())
 	if s.IsRefused() && !s.Ran() {
-		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.", words.Some(nodeNames(r.NodesWithoutData)), r.describeDataLocation())
+		r.Text = fmt.Sprintf("can't start on %s, which also lacks %s.",
+			words.Some(nodeNames(r.NodesWithoutData)), r.describeDataLocation())
 	}
 	if r.isMovedByHand() {
 		r.Text = fmt.Sprintf("runs on %s with a copy of %s, whose home is %s.",
@@ -159,7 +161,9 @@ func (r *Result) setRemedies(remedies ...string) {
 // result with that problem and its remedies.
 func (r *Result) detectWritesOnOtherNodes() bool {
 	s, w := r.service, r.service.world
-	homes := lists.Filter(s.dataHomes(), func(h cluster.Home) bool { return len(h.ConflictingCopies) > 0 && len(h.MisplacedHosts) == 0 })
+	homes := lists.Filter(s.dataHomes(), func(h cluster.Home) bool {
+		return len(h.ConflictingCopies) > 0 && len(h.MisplacedHosts) == 0
+	})
 	for _, h := range homes {
 		isHome := func(n *Node) bool { return h.IsShare() || slices.Contains(w.nodesOfHosts(h.Hosts), n) }
 		if here := lists.Filter(s.originalNodes(), isHome); len(here) > 0 {
@@ -345,7 +349,9 @@ func (w *World) UntiedServices() (list []UntiedService) {
 			u.Data = append(u.Data, h.ID)
 			u.Homes = lists.AppendNew(u.Homes, w.nodesOfHosts(h.Hosts)...)
 		}
-		isAway := slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool { return len(h.MisplacedHosts)+len(h.ConflictingCopies) > 0 })
+		isAway := slices.ContainsFunc(s.dataHomes(), func(h cluster.Home) bool {
+			return len(h.MisplacedHosts)+len(h.ConflictingCopies) > 0
+		})
 		isOtherTaker := func(n *Node) bool {
 			if slices.Contains(u.Homes, n) || n.isLost || len(s.unsatisfiedConstraints(n)) > 0 ||
 				slices.ContainsFunc(s.userConstraints, n.cannotEvaluate) {

@@ -63,7 +63,8 @@ func (w *World) SimulateNodeFailure(ids []string, hasQuorum bool) (list []Result
 // describeStartWithoutData sets Text and OldCopies to show whether the service starts empty or with outdated files on
 // the nodes that lack its current data.
 func (r *Result) describeStartWithoutData() {
-	r.OldCopies = nodeNames(lists.Filter(r.NodesWithoutData, func(n *Node) bool { return slices.ContainsFunc(r.Data, n.hasFilesIn) }))
+	hasOldCopy := func(n *Node) bool { return slices.ContainsFunc(r.Data, n.hasFilesIn) }
+	r.OldCopies = nodeNames(lists.Filter(r.NodesWithoutData, hasOldCopy))
 	how := "empty"
 	if len(r.OldCopies) == len(r.NodesWithoutData) {
 		how = "on old data"

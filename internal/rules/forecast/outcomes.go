@@ -246,7 +246,8 @@ func (r *Result) addAffectedData(tasks []*task) {
 			hasAll := !slices.ContainsFunc(s.tasks, func(t *task) bool { return len(s.dataMissingOn(t, n)) > 0 })
 			return !n.isGone && hasAll && len(s.unsatisfiedConstraints(n)) == 0
 		})
-		r.NodeWithAllData = cmp.Or(lists.Find(keepers, func(n *Node) bool { return !n.Down() }), lists.Find(keepers, (*Node).IsLost))
+		isUp := func(n *Node) bool { return !n.Down() }
+		r.NodeWithAllData = cmp.Or(lists.Find(keepers, isUp), lists.Find(keepers, (*Node).IsLost))
 	}
 }
 
@@ -289,7 +290,8 @@ func (r *Result) setWithoutDataOutcome(tasks []*task) {
 	// A recovered swarm replaces the tasks of its backup that no longer run.
 	mayReturn := r.service.world.isRecovery() && r.NodeWithAllData != nil && r.service.isEligibleNode(r.NodeWithAllData)
 	r.MayKeepData = mayReturn || !slices.ContainsFunc(tasks, (*task).lacksDataOnAllCandidates)
-	r.Text = fmt.Sprintf("may start on %s without %s.", formatAlternatives(nodeNames(r.NodesWithoutData)), r.describeDataLocation())
+	r.Text = fmt.Sprintf("may start on %s without %s.",
+		formatAlternatives(nodeNames(r.NodesWithoutData)), r.describeDataLocation())
 }
 
 // lacksDataOnAllCandidates reports whether the task has candidate nodes, and all of them lack its data.
@@ -306,7 +308,9 @@ func (r *Result) setDownOutcome(tasks []*task) {
 	wanted := s.desiredTasks()
 	r.Outcome, r.Text = document.NoNode, fmt.Sprintf("has no node, because %s.", s.explainNoNode(wanted))
 	if s.Mode == state.ModeGlobal {
-		r.NodeWithAllData = lists.Find(r.HomeNodes, func(n *Node) bool { return !n.isGone && s.satisfiesConstraints(n) && !r.HasContainerBoundData })
+		r.NodeWithAllData = lists.Find(r.HomeNodes, func(n *Node) bool {
+			return !n.isGone && s.satisfiesConstraints(n) && !r.HasContainerBoundData
+		})
 	}
 	isStuck := slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(&task{}, n) })
 	isGivenUp := len(wanted) > 0 && !slices.ContainsFunc(wanted, func(t *task) bool { return !t.getsNoReplacement })
@@ -336,7 +340,8 @@ func (r *Result) setDownOutcome(tasks []*task) {
 		r.Text += " It needs " + r.describeDataLocation() + "."
 	case hasLivingKeeper:
 		r.Outcome = document.Waits
-		r.Text = fmt.Sprintf("is down until %s is active again, because it needs %s there.", r.NodeWithAllData.Name, words.Some(r.Data))
+		r.Text = fmt.Sprintf("is down until %s is active again, because it needs %s there.",
+			r.NodeWithAllData.Name, words.Some(r.Data))
 		wroteOnKeeper := func(h cluster.Home) bool {
 			return slices.Contains(s.world.nodesOfHosts(h.MisplacedHosts), r.NodeWithAllData)
 		}

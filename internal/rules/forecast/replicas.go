@@ -63,7 +63,8 @@ func (s *service) minRunningTasks(loose []*task) int {
 	able := lists.Filter(candidateNodesOf(loose), func(n *Node) bool {
 		return slices.Contains(before, n) || s.missingPrerequisite(n) == ""
 	})
-	if s.schedulingRequirements().CompetesForCapacity() || slices.ContainsFunc(loose, func(t *task) bool { return t.mayHaveMoved }) {
+	mayHaveMoved := func(t *task) bool { return t.mayHaveMoved }
+	if s.schedulingRequirements().CompetesForCapacity() || slices.ContainsFunc(loose, mayHaveMoved) {
 		able = lists.Filter(able, func(n *Node) bool { return s.isEligibleNode(n) && s.rejectingFilter(n) == nil })
 	}
 	return s.minTasksThatFit(lists.Filter(loose, func(t *task) bool { return !t.mayGetNoReplacement }), able)

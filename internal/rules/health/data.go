@@ -50,7 +50,8 @@ func (j *judge) mountedVolumes(a *state.Application) (list []state.NodeVolume) {
 		n := j.nodes[task.NodeID]
 		for _, m := range a.Mounts {
 			if n != nil && m.Type == state.MountVolume {
-				list = append(list, state.NodeVolume{Volume: state.ExpandTaskTemplate(m.Source, task, n.Hostname), Node: j.nodeName(n)})
+				volume := state.ExpandTaskTemplate(m.Source, task, n.Hostname)
+				list = append(list, state.NodeVolume{Volume: volume, Node: j.nodeName(n)})
 			}
 		}
 	}

@@ -44,7 +44,8 @@ func (j *judge) replacementNode(a *state.Application, lost string) *state.SwarmN
 	if len(j.Data[a.Name]) > 0 {
 		return nil
 	}
-	return lists.FindPointer(j.swarm.Nodes, func(n *state.SwarmNode) bool { return slices.Contains(j.Nodes[n.ID].Replaces, lost) })
+	replacesLost := func(n *state.SwarmNode) bool { return slices.Contains(j.Nodes[n.ID].Replaces, lost) }
+	return lists.FindPointer(j.swarm.Nodes, replacesLost)
 }
 
 // rollsBackToLostNode reports whether a rollback would constrain a service to a node that no longer exists.

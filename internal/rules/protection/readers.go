@@ -10,7 +10,9 @@ import (
 // EncryptionFromManifests returns the encryption settings (recipients and plaintext) that a block's newest backup in each of its
 // repositories was made with. newest must return nil for a repository without a backup. The result is nil if no
 // manifest records such settings.
-func EncryptionFromManifests(cfg *schema.Config, b *schema.Backup, newest func(repository string) *state.Backup) *state.Protection {
+func EncryptionFromManifests(
+	cfg *schema.Config, b *schema.Backup, newest func(repository string) *state.Backup,
+) *state.Protection {
 	var readers, unencrypted []string
 	for _, name := range b.Places() {
 		if m := newest(name); m != nil {

@@ -46,7 +46,8 @@ func (j *judge) describeUseOfOtherCopy(a *state.Application, h cluster.Home) str
 	}
 	membership := j.Cluster.Membership
 	isCopiedByHand := func() bool {
-		return j.Cluster.History.IsCopiedByHand(h.ID, membership.NodeOfHost(h.Hosts[0]), membership.NodeOfHost(h.MisplacedHosts[0]))
+		home, misplaced := membership.NodeOfHost(h.Hosts[0]), membership.NodeOfHost(h.MisplacedHosts[0])
+		return j.Cluster.History.IsCopiedByHand(h.ID, home, misplaced)
 	}
 	switch {
 	case !a.Ran():
@@ -54,7 +55,8 @@ func (j *judge) describeUseOfOtherCopy(a *state.Application, h cluster.Home) str
 		return fmt.Sprintf("%s runs on %s with a copy of %s, but the home of that data is %s",
 			a.Name, names(h.MisplacedHosts), sourcesPlaceholder, names(h.Hosts))
 	case len(h.MisplacedHosts) > 0:
-		return fmt.Sprintf("%s runs on %s without %s, which is on %s", a.Name, names(h.MisplacedHosts), sourcesPlaceholder, names(h.Hosts))
+		return fmt.Sprintf("%s runs on %s without %s, which is on %s",
+			a.Name, names(h.MisplacedHosts), sourcesPlaceholder, names(h.Hosts))
 	case h.MayBeMirrored():
 		return a.Name + " " + cluster.DescribeUnexplainedWrites(sourcesPlaceholder, names(h.ConflictingHosts()))
 	case len(h.ConflictingCopies) > 0:

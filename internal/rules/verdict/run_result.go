@@ -99,7 +99,10 @@ type Notification struct {
 // CompareWithHistory compares the run's result with the history of its backup block, and returns what has to be reported. The new
 // flaws come first in the result's Flaws.
 func (n RunResult) CompareWithHistory(before History) Notification {
-	out := Notification{RunResult: n, NextHistory: History{Troubles: map[string]Trouble{}, Applications: n.Report.applicationsByBlock[n.Block]}}
+	out := Notification{
+		RunResult:   n,
+		NextHistory: History{Troubles: map[string]Trouble{}, Applications: n.Report.applicationsByBlock[n.Block]},
+	}
 	if out.NextHistory.LastGood = n.Report.AsOf(out.NextHistory.Applications); len(out.NextHistory.Applications) == 0 {
 		out.NextHistory.LastGood = n.Report.newestBackupTimes[n.Block]
 	}

@@ -101,7 +101,8 @@ func (c *Client) runIsolatedCommand(ctx context.Context, name string, t Isolated
 	if err := c.api.CopyToContainer(ctx, name, "/", passwdArchive(t.User), container.CopyToContainerOptions{}); err != nil {
 		return 0, err
 	}
-	if err := c.api.CopyToContainer(ctx, name, IsolatedCommandDirectory, t.FilesArchive, container.CopyToContainerOptions{}); err != nil {
+	var copyOptions container.CopyToContainerOptions
+	if err := c.api.CopyToContainer(ctx, name, IsolatedCommandDirectory, t.FilesArchive, copyOptions); err != nil {
 		return 0, err
 	}
 	if _, err := io.WriteString(attached.Conn, "\n"); err != nil {

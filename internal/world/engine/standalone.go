@@ -114,7 +114,8 @@ const (
 // dependencyCondition returns the depends_on condition that container b must reach before container a starts, or "" if
 // a does not depend on b. Sharing b's namespaces or volumes counts as the condition "service_started".
 func dependencyCondition(a, b container.InspectResponse) string {
-	if project := a.Config.Labels[state.ComposeProjectLabel]; project != "" && project == b.Config.Labels[state.ComposeProjectLabel] {
+	project := a.Config.Labels[state.ComposeProjectLabel]
+	if project != "" && project == b.Config.Labels[state.ComposeProjectLabel] {
 		for entry := range strings.SplitSeq(a.Config.Labels[composeDependsOnLabel], ",") {
 			fields := append(strings.Split(entry, ":"), conditionServiceStarted)
 			if fields[0] != "" && fields[0] == b.Config.Labels[composeServiceLabel] {

@@ -57,7 +57,8 @@ func databasesScriptArgs(directory string) []string {
 			address = "address"
 		}
 		processes = append(processes, p.Process)
-		fields := append([]string{p.Process, cmp.Or(p.LockFile, "-"), cmp.Or(p.AppendOnlyLogPattern, "-"), address}, p.EntriesToInspect...)
+		fields := []string{p.Process, cmp.Or(p.LockFile, "-"), cmp.Or(p.AppendOnlyLogPattern, "-"), address}
+		fields = append(fields, p.EntriesToInspect...)
 		probes += ";" + strings.Join(fields, " ")
 	}
 	markers := database.StoreMarkerPatterns()

@@ -28,7 +28,8 @@ func (r DataRestore) MoveCopyRequest(key string) MoveCopy {
 }
 
 // moveCopyKeysScript prints "keys" and the names of the JSON files in a directory, without their extension.
-const moveCopyKeysScript = `printf '\nkeys'; for f in "$1"/*.json; do f=${f%.json}; ! [ -f "$f.json" ] || printf ' %s' "${f##*/}"; done; echo`
+const moveCopyKeysScript = `printf '\nkeys'; ` +
+	`for f in "$1"/*.json; do f=${f%.json}; ! [ -f "$f.json" ] || printf ' %s' "${f##*/}"; done; echo`
 
 // ListMoveCopyKeys returns the keys of the copies that moves of a cluster have transferred to the host in advance. It needs no
 // helper binary, and changes nothing.

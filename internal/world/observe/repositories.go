@@ -121,7 +121,8 @@ func bare(raw string) string {
 // Repositories looks at the declared repositories alone, sorted by name.
 func Repositories(ctx context.Context, cfg *schema.Config, o Options) []state.Repository {
 	l := &look{cfg: cfg, ports: ports{repository: openRepository}, o: o.withDefaults()}
-	s := &state.State{Repositories: parallel.Map(cfg.Repositories, parallel.Unlimited, func(r schema.Repository) state.Repository { return l.repository(ctx, r) })}
+	observeOne := func(r schema.Repository) state.Repository { return l.repository(ctx, r) }
+	s := &state.State{Repositories: parallel.Map(cfg.Repositories, parallel.Unlimited, observeOne)}
 	state.PropagateDrillResults(s.Repositories)
 	settle(s)
 	return s.Repositories

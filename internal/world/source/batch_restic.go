@@ -30,7 +30,8 @@ func (b *batch) runResticOnSources(ctx context.Context) error {
 	for _, it := range waiting {
 		it.walOwnerFolders = laidOut.WithoutWAL[it.folder.Name]
 	}
-	parent := b.earlierBackups.BestParentSnapshot(lists.Map(waiting, func(it *batchItem) state.BackupData { return it.req.Source }))
+	waitingSources := lists.Map(waiting, func(it *batchItem) state.BackupData { return it.req.Source })
+	parent := b.earlierBackups.BestParentSnapshot(waitingSources)
 	// An open PostgreSQL backup can't build on the snapshot of an interrupted run, because that snapshot does not mark
 	// the files that changed during the run.
 	if len(b.itemsWithPostgresBackup()) == 0 {
@@ -98,7 +99,9 @@ func (b *batch) runResticOnChangedFiles(ctx context.Context) (string, error) {
 func (b *batch) runRestic(ctx context.Context, parent string) (snapshot string, unread []restic.UnreadableFile, err error) {
 	report := restic.BackupReport{Progress: b.newProgressCallback()}
 	snapshot, err = b.serveRepository(ctx, parent, func(ctx context.Context, link host.ResticConnection) error {
-		backup := host.ResticBackup{MachineID: b.machineID, HelperDir: b.helper.workDir, ParentSnapshot: parent, HandleLine: report.ParseLine}
+		backup := host.ResticBackup{
+			MachineID: b.machineID, HelperDir: b.helper.workDir, ParentSnapshot: parent, HandleLine: report.ParseLine,
+		}
 		isIncomplete, err := b.host.RunResticBackup(ctx, backup, link)
 		switch {
 		case report.Failure != "":

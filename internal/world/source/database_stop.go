@@ -41,7 +41,8 @@ func (m *MemoryServer) SaveAndBlockWrites(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, memorySaveTimeout)
 	defer cancel()
 	var started engine.ContainerLaunchInfo
-	err := m.reader.access.WithEngineClient(ctx, m.node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+	access := m.reader.access
+	err := access.WithEngineClient(ctx, m.node, engineQueryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
 		if m.daemonTimeBeforeSave, err = c.SystemTime(ctx); err == nil {
 			started, err = c.InspectLaunchInfo(ctx, m.server.Container)
 		}

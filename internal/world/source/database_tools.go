@@ -48,7 +48,9 @@ func (r *Reader) execInDatabaseContainer(
 
 // copyAttempt returns the facts about the database's current copy method that determine the fallback after a failure.
 func (db foundDatabase) copyAttempt() database.CopyAttempt {
-	return database.CopyAttempt{Method: db.Method, Containers: db.writerContainers, HasFilesOutsideDataDirectory: db.server.Spread}
+	return database.CopyAttempt{
+		Method: db.Method, Containers: db.writerContainers, HasFilesOutsideDataDirectory: db.server.Spread,
+	}
 }
 
 // copyWithDatabaseTool runs a database's own backup tool, and writes the resulting tar entries to out, under the

@@ -152,7 +152,9 @@ func (p *Planner) applicationsOwningPart(n *cluster.Need, part string) []string 
 			owners = append(owners, path.Applications...)
 		}
 	}
-	return lists.Filter(owners, func(name string) bool { return name != "" && state.IncludesApplication(n.Block.Included(), name) })
+	return lists.Filter(owners, func(name string) bool {
+		return name != "" && state.IncludesApplication(n.Block.Included(), name)
+	})
 }
 
 // servicesStoppedByBackup returns the services that backup n scales to 0 if it is limited to the applications in only.

@@ -158,7 +158,8 @@ func (p *Planner) bringBack(n *cluster.Node, runs []state.HostRun) bool {
 			p.stuck(n, run, "its engine is down and must not be started: "+n.State.Reason, n.State.Because)
 			return false
 		}
-		p.AddNodeStep(n, p.left(document.Start, run, hosts.StartTimeout, fmt.Sprintf("Starts %s's engine again: backup run %s stopped it (%s) and was then interrupted",
+		p.AddNodeStep(n, p.left(document.Start, run, hosts.StartTimeout, fmt.Sprintf(
+			"Starts %s's engine again: backup run %s stopped it (%s) and was then interrupted",
 			n.Declared.Name, run.ID, words.Time(run.StoppedAt))))
 		if cluster.NeedsUnlockKey(p.Cluster.Observed, n) {
 			p.unlockLeft(n, run)

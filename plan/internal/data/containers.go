@@ -76,7 +76,8 @@ func (p *Containers) ChooseContainers(r *Restore, wanted func(Container) bool) (
 		}
 		isTakenOver := slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed),
 			func(o *cluster.PendingRestore) bool {
-				isTaken := slices.Contains(r.SupersededRestoreIDs, o.ID) || slices.Contains(r.PartsTakenOverByRestoreID[o.ID], held.ID())
+				isTaken := slices.Contains(r.SupersededRestoreIDs, o.ID) ||
+					slices.Contains(r.PartsTakenOverByRestoreID[o.ID], held.ID())
 				return isTaken && slices.Contains(o.Sources, held.ID())
 			})
 		leaveOut := func(text string) { faults = append(faults, state.NewNotRestoredFault(text, held.ID())) }

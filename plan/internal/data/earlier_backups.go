@@ -151,7 +151,9 @@ func (p *Places) otherBackupRemedy(id string, current *state.Backup) string {
 func (p *Places) TakeOverInterruptedRestores(goal cluster.Goal, r *Restore) *cluster.Unmet {
 	isBrought := func(source string) bool { return includesSource(r.Sources, source) }
 	isStopped := func(service string) bool {
-		return slices.ContainsFunc(r.Sources, func(d RestoredSource) bool { return slices.Contains(d.Destination.Quiesce, service) })
+		return slices.ContainsFunc(r.Sources, func(d RestoredSource) bool {
+			return slices.Contains(d.Destination.Quiesce, service)
+		})
 	}
 	var own []string
 	for _, d := range r.Sources {
@@ -278,6 +280,7 @@ func (p *Places) applicationsUsingSource(b *state.Backup, held state.BackupData)
 func (p *Places) takesOverStoppedContainer(r Restore, container string) bool {
 	return len(r.PartsTakenOverByRestoreID) > 0 &&
 		slices.ContainsFunc(cluster.PendingRestores(p.Cluster.Observed), func(former *cluster.PendingRestore) bool {
-			return slices.Contains(r.PartsTakenOverByRestoreID[former.ID], container) && slices.Contains(former.Stopped, container)
+			return slices.Contains(r.PartsTakenOverByRestoreID[former.ID], container) &&
+				slices.Contains(former.Stopped, container)
 		})
 }

@@ -97,7 +97,8 @@ func (p *Planner) servicesWithLongRestartDelay(r Restore) (names []string) {
 // node has its data or no active node fits its constraints.
 func (r Restore) waitsForInactiveNode(a *state.Application, result forecast.Result) bool {
 	return slices.ContainsFunc(r.Target.eligibleInactiveNodes(a), func(n TargetNode) bool {
-		hasData := result.Outcome == document.Waits && result.NodeWithAllData != nil && result.NodeWithAllData.Declared == n.Declared
+		dataNode := result.NodeWithAllData
+		hasData := result.Outcome == document.Waits && dataNode != nil && dataNode.Declared == n.Declared
 		return hasData || len(r.Target.EligibleNodes(a)) == 0
 	})
 }
@@ -160,7 +161,8 @@ func lostManagerRemedy(world *forecast.World, r forecast.Result) string {
 		return fmt.Sprintf("If %s is gone for good, "+
 			"add replaces = [%[1]q] to the block of its replacement, and then: requeen apply", home.Name)
 	case r.Backup != "":
-		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s", r.Backup, selection.FormatListFlag("only", r.SourceIDsInBackup))
+		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s",
+			r.Backup, selection.FormatListFlag("only", r.SourceIDsInBackup))
 	}
 	return ""
 }

@@ -69,7 +69,8 @@ func omissionRemedy(db state.Database) string {
 // storeWithRebuiltStandbys returns the replicated database to which held belongs, if a restore rebuilds that database's
 // standbys from their primary. Otherwise it returns nil.
 func (p *Planner) storeWithRebuiltStandbys(r Restore, held state.BackupData) state.ReplicatedStore {
-	if !slices.ContainsFunc(held.Databases, func(db state.Database) bool { return database.RestoreRebuildsSecondaries(db.Kind) }) {
+	rebuildsSecondaries := func(db state.Database) bool { return database.RestoreRebuildsSecondaries(db.Kind) }
+	if !slices.ContainsFunc(held.Databases, rebuildsSecondaries) {
 		return nil
 	}
 	stores := p.Places.BackupHoldingPart(r.From, held.Earlier).Backup.ReplicatedStoresOf(held.ID())

@@ -100,7 +100,8 @@ func (p *Images) storedImages(b *state.Backup, wanted func(id string) bool) []st
 // gave them in its place.
 func UsersOfImage(to *Target, reference string) (list []*state.Application) {
 	for i := range to.Services {
-		if a := &to.Services[i]; a.Image == reference || state.IsPinnedImage(reference) && a.Image == state.LoadedImageTag(reference) {
+		a := &to.Services[i]
+		if a.Image == reference || state.IsPinnedImage(reference) && a.Image == state.LoadedImageTag(reference) {
 			list = append(list, a)
 		}
 	}
@@ -204,7 +205,8 @@ func (p *Planner) AddLoadImageStep(r Restore, load ImageLoad) {
 	if load.Tag != "" {
 		moved = ", as " + load.Tag
 	}
-	if r.ReplacesExistingData && slices.ContainsFunc(load.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) }) {
+	alreadyHasImage := func(n *cluster.Node) bool { return hasImage(n, image, nil, false) }
+	if r.ReplacesExistingData && slices.ContainsFunc(load.Nodes, alreadyHasImage) {
 		moved = ". The image that has this tag now is kept under a new tag"
 		if r.Purpose != Rollback {
 			moved += ". Tasks that run on it are not restarted"
@@ -231,8 +233,8 @@ func (p *Planner) AddLoadImageStep(r Restore, load ImageLoad) {
 			words.Span(p.In.Now.Sub(b.FirstRead())))
 	}
 	if len(foreign) > 0 {
-		p.AddHazard(diag.OtherArchitecture, 0, "", "The image %s is built for %s, but %s", state.SourceVolumeOrPath(load.Source.Name),
-			image.Platform, words.Some(foreign))
+		p.AddHazard(diag.OtherArchitecture, 0, "", "The image %s is built for %s, but %s",
+			state.SourceVolumeOrPath(load.Source.Name), image.Platform, words.Some(foreign))
 	}
 }
 
@@ -441,7 +443,9 @@ func (p *Images) loadsForPinnedServices(to *Target, held []state.BackupData) (li
 				return p.imageVariantForNode(n, variants, image.Reference).Name == d.Name
 			}
 			if nodes := lists.Filter(takers, getsVariant); len(nodes) > 0 {
-				list = append(list, ImageLoad{Source: d, Nodes: nodes, WaitingServices: names, OnlyIfMissing: true, Tag: image.Pin})
+				list = append(list, ImageLoad{
+					Source: d, Nodes: nodes, WaitingServices: names, OnlyIfMissing: true, Tag: image.Pin,
+				})
 			}
 		}
 	}

@@ -64,7 +64,8 @@ func (p *Planner) AddRestoreSteps(r Restore) {
 // needsSwarmRecord reports whether the swarm must keep a record of r, so that an interrupted run can be continued. A
 // dump needs one even if no service is stopped, because an interruption leaves it half loaded.
 func (p *Planner) needsSwarmRecord(r Restore) bool {
-	return len(r.stoppedServices())+len(r.dumpSources())+len(r.Containers)+len(r.PartsTakenOverByRestoreID) > 0 || p.stopsContainers(r)
+	return len(r.stoppedServices())+len(r.dumpSources())+len(r.Containers)+len(r.PartsTakenOverByRestoreID) > 0 ||
+		p.stopsContainers(r)
 }
 
 func (p *Planner) stopsContainers(r Restore) bool {

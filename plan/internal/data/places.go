@@ -65,7 +65,9 @@ func (p *Places) RestorableSources(c *lineage.Candidate, wanted func(id string) 
 
 // RestorableSourcesIgnoringSpace is like RestorableSources, for applications that are already down. A lack of free
 // space is no reason to refuse: the host rejects that one source, and the run continues with the other applications.
-func (p *Places) RestorableSourcesIgnoringSpace(c *lineage.Candidate, wanted func(id string) bool) ([]RestoredSource, *cluster.Unmet) {
+func (p *Places) RestorableSourcesIgnoringSpace(
+	c *lineage.Candidate, wanted func(id string) bool,
+) ([]RestoredSource, *cluster.Unmet) {
 	return p.resolveSources(c, wanted, false)
 }
 
@@ -137,7 +139,8 @@ func (p *Places) resolveSources(
 		if part == selection.PartSwarm || selection.SelectsSwarmObjects(part) {
 			return true
 		}
-		return selection.BackupHasMatchingPart(selectable, func(id string) bool { return state.AnyPatternMatches([]string{part}, id) })
+		matchesPart := func(id string) bool { return state.AnyPatternMatches([]string{part}, id) }
+		return selection.BackupHasMatchingPart(selectable, matchesPart)
 	})
 	if len(absent) > 0 {
 		return nil, &cluster.Unmet{

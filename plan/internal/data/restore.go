@@ -137,7 +137,8 @@ func (p *Planner) addRestoreVolumeStep(r Restore, d RestoredSource) {
 	switch {
 	case back:
 	case displaced != "":
-		p.AddHazard(diag.DataReplaced, id, d.Destination.Node, "The current data of %s is replaced by the data from %s ago (%s). %s",
+		p.AddHazard(diag.DataReplaced, id, d.Destination.Node,
+			"The current data of %s is replaced by the data from %s ago (%s). %s",
 			where, words.Span(p.In.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), displaced)
 	case gone:
 		p.finder.WarnOfOtherBranch(r.From.Backup, other)
@@ -433,7 +434,8 @@ func (p *Places) IsEmptyAnonymousVolume(held state.BackupData) bool {
 // swarm from backup c.
 func (p *Places) ServicesWithRestoredAnonymousVolumes(c *lineage.Candidate) (names []string) {
 	for _, held := range c.Backup.Data {
-		if v, isOfService := held.ServiceVolume(); isOfService && p.RestoredWithSwarmFilter(c)(held.ID()) && !p.IsEmptyAnonymousVolume(held) {
+		v, isOfService := held.ServiceVolume()
+		if isOfService && p.RestoredWithSwarmFilter(c)(held.ID()) && !p.IsEmptyAnonymousVolume(held) {
 			names = append(names, v.Service)
 		}
 	}

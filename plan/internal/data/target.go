@@ -68,8 +68,8 @@ func (p *Places) fileOwnerMismatch(c *lineage.Candidate, d RestoredSource) *newh
 	if d.IsDump() {
 		return nil
 	}
-	return newhost.CheckUserNamespaceRemap(p.nodeAtBackupTime(p.BackupHoldingPart(c, d.Source.Earlier).Backup, d.Source.Node, d.Source.NodeID),
-		&d.Node.Host)
+	backup := p.BackupHoldingPart(c, d.Source.Earlier).Backup
+	return newhost.CheckUserNamespaceRemap(p.nodeAtBackupTime(backup, d.Source.Node, d.Source.NodeID), &d.Node.Host)
 }
 
 // nodeAtBackupTime returns a node with the host settings that it had at the time of backup b. If the node was down then,
@@ -308,7 +308,8 @@ func (p *Planner) AddAdaptServicesStep(r Restore, only []string) {
 		if v == nil || slices.Contains(work.Volumes, *v) {
 			continue
 		}
-		if a := state.FindApplication(r.Target.Services, v.Service); !r.Target.ServicesKnown || a != nil && !a.MountsVolume(v.Named()) {
+		service := state.FindApplication(r.Target.Services, v.Service)
+		if !r.Target.ServicesKnown || service != nil && !service.MountsVolume(v.Named()) {
 			h := NamedVolumeHazard(*v)
 			if d.Source.Lasting != nil && d.Source.Lasting.Files == 0 && len(d.Source.Databases) == 0 {
 				h.Remedy, h.Task = "No action is needed: the volume holds only logs and caches.", document.Task{}

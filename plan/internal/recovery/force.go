@@ -100,7 +100,8 @@ func (p *forceStrategy) startAndInit() {
 		p.addRecoveryStep(target, document.Start, document.Safe, hosts.StartTimeout, "Continues recovery %s, which was interrupted. Starts %s's engine on its new swarm state", id, target.Declared.Name)
 	}
 	s := p.addRecoveryStep(target, document.Init, document.Destructive, initTimeout, "%s", p.takeover.describeClusterInit(target))
-	p.AddHazard(diag.StateReplaced, s.ID, target.Declared.Name, "Recovery %s was interrupted on %s. This plan makes its new cluster now", id, target.Declared.Name)
+	p.AddHazard(diag.StateReplaced, s.ID, target.Declared.Name,
+		"Recovery %s was interrupted on %s. This plan makes its new cluster now", id, target.Declared.Name)
 	p.takeover.unfencedHazards(s.ID)
 }
 
@@ -251,7 +252,11 @@ func (p *forceStrategy) notReadyToForce(n *cluster.Node) *cluster.Unmet {
 				Reason: words.Sentence(fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s, but that host %s. Its engine is not stopped until this is fixed", p.gone(), n.Declared.Name, o.Text))}
 		}
 	}
-	if m := cmp.Or(newhost.CheckDeclaredAddresses(p.Cluster.Declared.Cluster, &n.Host), newhost.CheckAddressIsUnambiguous(p.Cluster.Declared.Cluster, &n.Host)); m != nil {
+	declaredCluster := p.Cluster.Declared.Cluster
+	if m := cmp.Or(
+		newhost.CheckDeclaredAddresses(declaredCluster, &n.Host),
+		newhost.CheckAddressIsUnambiguous(declaredCluster, &n.Host),
+	); m != nil {
 		return &cluster.Unmet{Code: diag.HostUnfit, About: p.LeaderGoal(), Node: n.Declared.Name, Reason: m.Reason, Remedy: m.Remedy}
 	}
 	return p.withoutCertificate(n)

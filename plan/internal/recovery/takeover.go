@@ -329,7 +329,8 @@ func (p *takeover) reportMissingManager(n *cluster.Node) {
 	if m.Spare > 0 {
 		stands = fmt.Sprintf("can tolerate the loss of %d", m.Spare)
 	}
-	p.AddUnmetGoal(cluster.Unmet{Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name, Because: n.BrieflyBecause(),
+	p.AddUnmetGoal(cluster.Unmet{
+		Code: diag.ManagerGone, About: goalManager(n), Node: n.Declared.Name, Because: n.BrieflyBecause(),
 		Reason: words.Sentence(fmt.Sprintf("%s. After this plan the swarm has %s, and %s", n.Briefly(),
 			words.Count(m.Managers, "manager", "managers"), stands)),
 		Remedy: fmt.Sprintf("Bring %s back, or declare another node as manager in its place. The next plan joins it.",

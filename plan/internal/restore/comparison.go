@@ -69,7 +69,8 @@ func (p *comparisonPlanner) planComparisonOfRequested(r data.Restore, objects []
 	containers := slices.Clone(r.Containers)
 	for _, held := range r.From.Backup.Containers {
 		isListed := slices.ContainsFunc(containers, func(c data.Container) bool { return c.Record.ID() == held.ID() })
-		if n := p.Cluster.Membership.Successor(held.Node, held.NodeID); n != nil && !isListed && p.WantsPartExplicitly(held.ID()) {
+		n := p.Cluster.Membership.Successor(held.Node, held.NodeID)
+		if n != nil && !isListed && p.WantsPartExplicitly(held.ID()) {
 			containers = append(containers, data.Container{Record: held, Node: n})
 		}
 	}

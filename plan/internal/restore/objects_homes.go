@@ -319,7 +319,8 @@ func (b objectData) refuseIfDataNodeLost(r data.Restore) {
 				coversPath := place.Path != "" && d.Destination.Path != "" && state.IsPathWithin(place.Path, d.Destination.Path)
 				return isSameVolume || coversPath || d.IsDump()
 			})
-			isNeeded := data.ServiceMounts(serviceFromSpec(o.Spec), place) && !h.IsShare() && !state.AnyPatternMatches(b.In.Exclude, h.ID)
+			isNeeded := data.ServiceMounts(serviceFromSpec(o.Spec), place) && !h.IsShare() &&
+				!state.AnyPatternMatches(b.In.Exclude, h.ID)
 			hasOnlyLostHosts := len(h.Hosts) > 0 && lists.Count(h.Hosts, isLost) == len(h.Hosts) && len(h.Others) == 0
 			if isNeeded && hasOnlyLostHosts && !isRestored && !b.refused {
 				b.refuse(o.Spec, "Restore that data from another backup first. To abandon the data and start "+

@@ -71,7 +71,8 @@ func (b objectWriter) steps(r data.Restore) {
 	r.Objects, r.ExtraWait.Faults = b.definitions(r, adapted), b.lacks
 	for _, o := range slices.Concat(b.made, b.updated) {
 		if b.isAwaited(o.Spec) {
-			r.ExtraWait.Services, r.Objects.Services = append(r.ExtraWait.Services, o.Name), append(r.Objects.Services, document.ObjectBack{Name: o.Name, ID: o.ID})
+			r.ExtraWait.Services = append(r.ExtraWait.Services, o.Name)
+			r.Objects.Services = append(r.Objects.Services, document.ObjectBack{Name: o.Name, ID: o.ID})
 		}
 	}
 	b.addNetworkConnectionStep(&r)
@@ -89,7 +90,8 @@ func (b objectWriter) definitions(r data.Restore, adapted []string) *data.Object
 	}
 	all := &data.Objects{}
 	servers := lists.Map(lists.Filter(r.Sources, data.RestoredSource.IsDump), func(d data.RestoredSource) string { return d.Destination.Dump.Service })
-	all.DatabaseServers.ServicesToAdapt, all.Rest.ServicesToAdapt = servers, lists.Filter(adapted, func(name string) bool { return !slices.Contains(servers, name) })
+	all.DatabaseServers.ServicesToAdapt = servers
+	all.Rest.ServicesToAdapt = lists.Filter(adapted, func(name string) bool { return !slices.Contains(servers, name) })
 	for _, list := range []*data.Definitions{&all.DatabaseServers, &all.Networks, &all.Rest} {
 		list.Steps = b.objectSteps(func(o objectMade) bool {
 			switch {

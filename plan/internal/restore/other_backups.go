@@ -121,7 +121,8 @@ func (p *common) restoreLocationOf(b *state.Backup, held state.BackupData) *clus
 // isMissingFor reports whether a service uses the source, and would find the source's data neither on its host nor among
 // the restored data.
 func (s sourceInOtherBackup) isMissingFor(a state.Application) bool {
-	if a.Excluded && s.source.Found || state.AnyPatternMatches(s.In.Exclude, selection.ApplicationPrefix+cmp.Or(a.Stack, a.Name)) {
+	part := selection.ApplicationPrefix + cmp.Or(a.Stack, a.Name)
+	if a.Excluded && s.source.Found || state.AnyPatternMatches(s.In.Exclude, part) {
 		return false
 	}
 	place := s.restoreLocationOf(s.sourceBackup, s.source)

@@ -33,7 +33,9 @@ func (b objectWriter) recordDataDependencies(r data.Restore, held map[string][]s
 	}
 	dependencies := map[string][]string{}
 	for _, name := range lists.AppendNew(slices.Clone(restored), owners...) {
-		used := lists.Set(slices.Concat(applications.TransitiveDependencies(held, name), applications.TransitiveDependencies(b.parts.LiveUses, name)))
+		usedInBackup := applications.TransitiveDependencies(held, name)
+		usedNow := applications.TransitiveDependencies(b.parts.LiveUses, name)
+		used := lists.Set(slices.Concat(usedInBackup, usedNow))
 		if used = lists.Filter(used, func(other string) bool { return slices.Contains(owners, other) }); len(used) > 0 {
 			dependencies[name] = used
 			b.Plan.Dependencies = dependencies
@@ -201,7 +203,9 @@ func (b objectWriter) addPanelTasks(r data.Restore) {
 			}.AsTask(document.TaskOptional))
 		} else if len(kept) > 0 && !restoresRecord {
 			instruction := panel.RevertInstruction
-			releases := lists.Map(kept, func(w panels.Workload) string { return panel.DescribeRestoredVersion(w, b.from.Backup.TakenAt) })
+			releases := lists.Map(kept, func(w panels.Workload) string {
+				return panel.DescribeRestoredVersion(w, b.from.Backup.TakenAt)
+			})
 			if releases = lists.Filter(releases, func(text string) bool { return text != "" }); len(releases) > 0 {
 				instruction += ": " + strings.Join(releases, "; ")
 			}
@@ -210,7 +214,8 @@ func (b objectWriter) addPanelTasks(r data.Restore) {
 		}
 		if len(deleted) > 0 && !restoresRecord {
 			instruction, commands := b.panelRecordRemedy(panel, recordOwner)
-			b.addRequiredPanelTask(panelRecordNotRestoredMessage(panel, deleted)+panel.DeletedApplicationNote, instruction, commands...)
+			message := panelRecordNotRestoredMessage(panel, deleted) + panel.DeletedApplicationNote
+			b.addRequiredPanelTask(message, instruction, commands...)
 		}
 	}
 }

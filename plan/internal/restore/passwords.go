@@ -22,7 +22,8 @@ import (
 // variables appear in the plan.
 
 var (
-	passwordVariablePattern  = regexp.MustCompile(`(?i)^env\.(.*PASS(?:WORD|WD).*|(?:.*_)?(?:PASS|PW)(?:_.*)?|.*_(?:PWD|AUTH)(?:_FILE)?)$`)
+	passwordVariablePattern = regexp.MustCompile(
+		`(?i)^env\.(.*PASS(?:WORD|WD).*|(?:.*_)?(?:PASS|PW)(?:_.*)?|.*_(?:PWD|AUTH)(?:_FILE)?)$`)
 	certificateSecretPattern = regexp.MustCompile(`(?i)[._-](tls|ssl|cert|crt|pem)($|[^a-z])`)
 )
 

@@ -50,7 +50,10 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	end := func(why string) {
 		p.Data.AddRestoreStep(through, document.Resume, document.Safe, data.ResumeTimeout, document.DataRestore{ID: r.ID, Backup: r.Backup, Services: r.Waiting}, "Data restore %s was interrupted. %s", r.ID, why)
-		rest := data.Restore{ID: r.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: r.Backup}}, Target: &data.Target{}, Manager: through, ServicesKeptStopped: r.Waiting}
+		rest := data.Restore{
+			ID: r.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: r.Backup}}, Target: &data.Target{},
+			Manager: through, ServicesKeptStopped: r.Waiting,
+		}
 		if r.Rollback != nil { // its record does not say which containers it has stopped for good
 			rest.Objects = &data.Objects{ContainersLeftStopped: r.Stopped}
 		}

@@ -126,7 +126,8 @@ func (p *Planner) PlanFiles() {
 	default:
 		if u := p.Data.AddRestoreFilesStep(goal, c, p.In.Files); u != nil {
 			p.AddUnmetGoal(*u)
-		} else if u := p.hosts.CheckHelperAvailable(goal, p.Cluster.Membership.Node(p.Plan.Steps[len(p.Plan.Steps)-1].Node)); u != nil {
+		} else if u := p.hosts.CheckHelperAvailable(goal,
+			p.Cluster.Membership.Node(p.Plan.Steps[len(p.Plan.Steps)-1].Node)); u != nil {
 			p.Plan.Steps = p.Plan.Steps[:0]
 			p.AddUnmetGoal(*u)
 		}

@@ -104,7 +104,9 @@ func (p *Planner) faultsForLostSources(b *state.Backup, lost []string, text stri
 // No service is adapted to replacement nodes.
 func (p *Planner) AwaitServicesWithoutBackup(survivor *cluster.Node, to *data.Target) {
 	to.Successions = nil
-	p.Data.AddWaitStep(data.Restore{Purpose: data.Recovery, Manager: survivor, Target: to, WaitsForNoService: p.backsUpNoApplications()})
+	p.Data.AddWaitStep(data.Restore{
+		Purpose: data.Recovery, Manager: survivor, Target: to, WaitsForNoService: p.backsUpNoApplications(),
+	})
 }
 
 // backsUpNoApplications reports whether the configuration has backup blocks, but none of them backs up applications.
@@ -178,7 +180,8 @@ func (p *Planner) warnOfStoppedInitContainers(r data.Restore) {
 			isWritableVolume := m.Type == state.MountVolume && !m.ReadOnly
 			mayFill := !c.Record.Running && isWritableVolume && !isHeld && c.Node.Content(place) != cluster.ContentData
 			user := lists.Find(r.Containers, func(o data.Container) bool {
-				return o.Record.Running && o.Node == c.Node && data.ServiceMounts(&state.Application{Mounts: o.Record.Mounts}, place)
+				return o.Record.Running && o.Node == c.Node &&
+					data.ServiceMounts(&state.Application{Mounts: o.Record.Mounts}, place)
 			})
 			if mayFill && user.Node != nil {
 				p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{

@@ -256,7 +256,8 @@ func (p *Refill) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Un
 		}
 	}
 	for _, r := range lists.Filter(cluster.PendingRestores(p.Cluster.Observed), p.supersedesPendingRestore) {
-		after.SupersededRestoreIDs, after.ServicesKeptStopped = append(after.SupersededRestoreIDs, r.ID), append(after.ServicesKeptStopped, r.Waiting...)
+		after.SupersededRestoreIDs = append(after.SupersededRestoreIDs, r.ID)
+		after.ServicesKeptStopped = append(after.ServicesKeptStopped, r.Waiting...)
 	}
 	lost, _ := p.Data.Containers.ChooseContainers(&after, func(c data.Container) bool {
 		return slices.Contains(to.JoiningNodes, c.Node) && p.isNodeLost(c.Record.NodeID) &&

@@ -98,7 +98,8 @@ func (p *Planner) planRequestedDataRestore() {
 	r.Images = p.images.ImageLoads(c.Backup, r.Target, p.WantsPart, true)
 	var lacks []state.Fault
 	if u = p.places.TakeOverInterruptedRestores(goal, &r); u == nil {
-		lacks, u = p.Data.Containers.ChooseContainers(&r, func(c data.Container) bool { return p.WantsPartExplicitly(c.Record.ID()) })
+		isRequested := func(c data.Container) bool { return p.WantsPartExplicitly(c.Record.ID()) }
+		lacks, u = p.Data.Containers.ChooseContainers(&r, isRequested)
 	}
 	if u == nil && len(lacks) == 0 {
 		p.comparisons.planComparisonOfRequested(r, nil)

@@ -64,7 +64,8 @@ func (b *rollback) applicationsUsingDestination(d data.RestoredSource) (names []
 		}
 	}
 	for _, c := range selection.LiveContainers(b.Cluster.Membership) {
-		if (c.Node == d.Node || d.Source.Shared) && data.ServiceMountsAsData(&state.Application{Mounts: c.Mounts}, &d.Destination) {
+		canReachData := c.Node == d.Node || d.Source.Shared
+		if canReachData && data.ServiceMountsAsData(&state.Application{Mounts: c.Mounts}, &d.Destination) {
 			names = append(names, c.Application())
 		}
 	}
@@ -126,7 +127,8 @@ func (b *rollback) refuseIncompleteRollback() {
 func (b *objectsBack) unrestoredDataIDs(r data.Restore, isSelected func(application string) bool) (ids []string) {
 	for _, s := range b.Cluster.Sources.Inventory().Sources {
 		isBrought := slices.ContainsFunc(r.Sources, func(d data.RestoredSource) bool {
-			isInside := d.Destination.Path != "" && state.IsPathWithin(s.Subject, d.Destination.Path) && b.from.Backup.Source(s.ID()) == nil
+			isInside := d.Destination.Path != "" && state.IsPathWithin(s.Subject, d.Destination.Path) &&
+				b.from.Backup.Source(s.ID()) == nil
 			isDivided := d.Source.Inside != nil && s.Kind == state.DataVolume && d.Source.Inside.OuterID() == s.ID()
 			isWhereUsed := d.Destination.Node == s.Node || s.IsOnNetworkShare && d.Source.Shared || s.IsLeftBehind ||
 				d.Node == b.Cluster.Homes.MisplacedOn(s.ID())

@@ -118,7 +118,8 @@ func (p *Planner) lostDataRemedy(r forecast.Result) string {
 		return "To constrain it to the node with its data, on a manager: " +
 			health.PinToNodeCommand(p.Cluster.Observed, r.Service, &home.SwarmNode)
 	case r.Outcome == document.NoNode && heir.Entry != nil && len(placement.UnsatisfiedConstraints(heir.Entry, pins)) > 0:
-		return health.ReplaceNodeConstraintRemedy(p.Cluster.Observed, r.Name, placement.UnsatisfiedConstraints(heir.Entry, pins), heir.Entry)
+		unsatisfied := placement.UnsatisfiedConstraints(heir.Entry, pins)
+		return health.ReplaceNodeConstraintRemedy(p.Cluster.Observed, r.Name, unsatisfied, heir.Entry)
 	case r.Outcome == document.NoNode:
 		text := fmt.Sprintf("Give %s, which takes the place of %s, the labels and the role that the service needs. ",
 			heir.Declared.Name, home.Name)
@@ -304,7 +305,8 @@ func (p *Planner) mayStartWithoutData(r forecast.Result) bool {
 	if len(r.Data) == 0 {
 		return !r.HasData
 	}
-	return p.excludesAll(r.Data, r.HomeNodes[0].Name) || len(r.SourceIDsInBackup) > 0 && p.excludesAll(r.SourceIDsInBackup, r.HomeNodes[0].Name)
+	homeName := r.HomeNodes[0].Name
+	return p.excludesAll(r.Data, homeName) || len(r.SourceIDsInBackup) > 0 && p.excludesAll(r.SourceIDsInBackup, homeName)
 }
 
 // excludesAll reports whether -exclude names each of the source IDs, either alone or with the node as its suffix.
@@ -317,7 +319,8 @@ func (p *Planner) excludesAll(ids []string, node string) bool {
 // hasDeclaredMove reports whether another node's takes attribute declares a move of the service and its data. It
 // returns false if the changes of the node with the data are already postponed.
 func (p *Planner) hasDeclaredMove(r forecast.Result) bool {
-	if !canMoveWithTakes(r) || r.HomeNodes[0].Declared == nil || slices.Contains(p.restraints.postponedNodes, r.HomeNodes[0].Name) {
+	if !canMoveWithTakes(r) || r.HomeNodes[0].Declared == nil ||
+		slices.Contains(p.restraints.postponedNodes, r.HomeNodes[0].Name) {
 		return false
 	}
 	return slices.ContainsFunc(p.Cluster.Membership.Nodes, func(n *cluster.Node) bool {
@@ -329,7 +332,8 @@ func (p *Planner) hasDeclaredMove(r forecast.Result) bool {
 // canMoveWithTakes reports whether the takes attribute can move a service. It can if the service is replicated, and its
 // tasks and all its data are on one node that is not lost.
 func canMoveWithTakes(r forecast.Result) bool {
-	isOnOneNode := len(r.HomeNodes) == 1 && !slices.ContainsFunc(r.Before, func(name string) bool { return name != r.HomeNodes[0].Name })
+	isOtherNode := func(name string) bool { return name != r.HomeNodes[0].Name }
+	isOnOneNode := len(r.HomeNodes) == 1 && !slices.ContainsFunc(r.Before, isOtherNode)
 	return r.Service.Mode == state.ModeReplicated && isOnOneNode && !r.HomeNodes[0].IsLost()
 }
 

@@ -294,7 +294,8 @@ func (s stagePlanner) swarmAfterMove() *data.Target {
 		}
 		isListed := slices.ContainsFunc(s.move.Services, func(o state.MovedService) bool { return o.Name == a.Name })
 		if s.move.Whole || isListed || s.move.ReplacesNodes() && slices.ContainsFunc(a.Tasks, isLeaving) {
-			a.Constraints = placement.ConstraintsAfterMove(s.move, s.Cluster.Observed, state.OwnConstraints(a.Constraints), entries)
+			ownConstraints := state.OwnConstraints(a.Constraints)
+			a.Constraints = placement.ConstraintsAfterMove(s.move, s.Cluster.Observed, ownConstraints, entries)
 			a.Tasks = nil
 			d.Services = append(d.Services, a)
 		}
@@ -317,8 +318,9 @@ func (s stagePlanner) planCopyAhead() {
 		work := document.AheadWork{Pulls: s.imagesToPull(n, r.From.Backup)}
 		for _, d := range r.Sources {
 			if d.Node == n && d.Source.Inside == nil {
-				work.Copies = append(work.Copies,
-					document.DataRestore{Kind: d.Source.Kind, Name: d.Source.Name, Volume: d.Destination.Volume, Path: d.Destination.Path})
+				work.Copies = append(work.Copies, document.DataRestore{
+					Kind: d.Source.Kind, Name: d.Source.Name, Volume: d.Destination.Volume, Path: d.Destination.Path,
+				})
 			}
 		}
 		id := s.data.AddRestoreStep(n, document.CopyAhead, document.Safe, moveTimeout,

@@ -191,8 +191,9 @@ func (e *suggestedEdits) editableBlock(n schema.Node) *schema.Node {
 // successor's replaces attribute. It returns false if no node is suitable, or if the lost node already has a successor.
 func (e *suggestedEdits) suggestSuccessor(r forecast.Result, home *forecast.Node) bool {
 	heir := e.findJoiningSuccessor(r)
-	if stray := lists.Find(r.NodesWithoutData, func(n *forecast.Node) bool { return n.Declared != nil }); heir == nil && stray != nil {
-		heir = stray.Declared
+	misplaced := lists.Find(r.NodesWithoutData, func(n *forecast.Node) bool { return n.Declared != nil })
+	if heir == nil && misplaced != nil {
+		heir = misplaced.Declared
 	}
 	if heir == nil || e.ForecastWorld.Successor(home) != nil {
 		return false

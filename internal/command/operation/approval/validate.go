@@ -104,7 +104,8 @@ func (v validator) checkSource(ctx context.Context, source string) error {
 	var ids []string
 	for _, r := range v.ws.Config().Repositories {
 		stored, err := v.storedSources(ctx, r)
-		if err != nil || slices.ContainsFunc(stored, func(id string) bool { return state.AnyPatternMatches([]string{source}, id) }) {
+		matchesSource := func(id string) bool { return state.AnyPatternMatches([]string{source}, id) }
+		if err != nil || slices.ContainsFunc(stored, matchesSource) {
 			return nil
 		}
 		ids = append(ids, stored...)

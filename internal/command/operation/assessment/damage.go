@@ -71,7 +71,8 @@ func DamageDetail(f repository.DamageFinding) string {
 	slices.Sort(sources)
 	cost := "No backup has lost data"
 	if len(sources) > 0 {
-		cost = fmt.Sprintf("That affects %s in %s", words.Few(sources, 3), words.Count(len(f.DamageByBackup), "backup", "backups"))
+		cost = fmt.Sprintf("That affects %s in %s",
+			words.Few(sources, 3), words.Count(len(f.DamageByBackup), "backup", "backups"))
 	} else if f.IsPartial {
 		cost = "No loss was found so far"
 	}

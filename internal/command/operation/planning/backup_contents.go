@@ -173,7 +173,8 @@ func lastCompleteBefore(backups []state.Backup, b *state.Backup) (last *state.Ba
 func (b *builder) addContainerChanges(ctx context.Context, backup *state.Backup, parts *state.Parts) {
 	parts.ContainerChanges = map[string][]string{}
 	wanted := lists.Filter(backup.Containers, func(c state.BackupContainer) bool {
-		return state.AnyPatternMatches(b.request.Only, "application."+c.Application) || slices.Contains(backup.ServerNames(), c.Name)
+		return state.AnyPatternMatches(b.request.Only, "application."+c.Application) ||
+			slices.Contains(backup.ServerNames(), c.Name)
 	})
 	reader := b.ws.SharedWorld().Contents
 	for _, onNode := range words.GroupBy(wanted, func(c state.BackupContainer) string { return c.Node }) {

@@ -57,9 +57,10 @@ func checkMembersKeepData(ctx context.Context, ws *workspace.Workspace, s docume
 	if !database.SecondariesResyncFromOlderPrimary(s.Kind) {
 		return nil
 	}
-	standings, errs := parallel.MapWithErrors(s.Living, parallel.Unlimited, func(m document.StoreMember) (database.Standing, error) {
+	askMember := func(m document.StoreMember) (database.Standing, error) {
 		return ws.NewWorld(ws.Effects()).Restores.AskMember(ctx, m.Node, m.Member)
-	})
+	}
+	standings, errs := parallel.MapWithErrors(s.Living, parallel.Unlimited, askMember)
 	returning := words.List(document.MemberServices(s.Returning))
 	for i, m := range s.Living {
 		isItsPrimary := func(o database.Standing) bool {

@@ -72,7 +72,8 @@ func (e *Effects) BlockServiceStarts(ctx context.Context, sandbox ports.Shape, s
 
 // printSmallFilesScript is a shell script that prints the content of the small files below its arguments, which are
 // absolute paths or the names of volumes in a sandbox.
-const printSmallFilesScript = `cd /var/lib/docker/volumes && for place; do find "$place" -maxdepth 5 -type f -size -128 -exec cat {} + | head -c 1000000; done`
+const printSmallFilesScript = `cd /var/lib/docker/volumes && ` +
+	`for place; do find "$place" -maxdepth 5 -type f -size -128 -exec cat {} + | head -c 1000000; done`
 
 // FindUpstreamApplications returns the other applications that a workload in a sandbox seems to connect to. It looks
 // for their host names in the workload's mounted files, and among the words of the given log lines.

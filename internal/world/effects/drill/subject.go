@@ -295,7 +295,8 @@ func (w Workload) usesSource(d state.BackupData) bool {
 	}
 	dir := cmp.Or(d.Path, d.Subject())
 	return d.Kind == state.DataDirectory && slices.ContainsFunc(w.Mounts, func(m state.DataMount) bool {
-		overlaps := state.MountSourceMatches(m.Source, dir) || state.IsPathWithin(m.Source, dir) || state.IsPathWithin(dir, m.Source)
+		overlaps := state.MountSourceMatches(m.Source, dir) ||
+			state.IsPathWithin(m.Source, dir) || state.IsPathWithin(dir, m.Source)
 		return m.Type == state.MountBind && isDataMount(m) && overlaps
 	})
 }

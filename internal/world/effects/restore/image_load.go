@@ -114,7 +114,8 @@ func (e *Effects) streamImage(
 	if sendsAll {
 		clear(layers.sentLayers)
 	}
-	err = e.Reach.Sources.RunImageTransfer(ctx, l.Node, layers.progressCounter.Load, func(ctx context.Context, c *engine.Client) error {
+	progressSoFar := layers.progressCounter.Load
+	err = e.Reach.Sources.RunImageTransfer(ctx, l.Node, progressSoFar, func(ctx context.Context, c *engine.Client) error {
 		load := func(archive io.Reader) (string, error) {
 			return c.LoadImage(ctx, &wait.Reader{R: archive, Report: func(n int64) {
 				layers.progressCounter.Add(1)

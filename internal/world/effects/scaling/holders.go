@@ -61,7 +61,9 @@ func serviceHolder(name string) state.HolderOwner { return state.HolderOwner{Ser
 // HoldImages starts an idle holder container for each of the services on a node, so that a prune deletes neither its
 // image nor its volumes while the service has no task. It implements ports.ImageHolders.
 func (scaler *Scaler) HoldImages(ctx context.Context, node string, services []string) error {
-	holds := lists.Map(services, func(name string) engine.PruneProtection { return engine.PruneProtection{Owner: serviceHolder(name)} })
+	holds := lists.Map(services, func(name string) engine.PruneProtection {
+		return engine.PruneProtection{Owner: serviceHolder(name)}
+	})
 	return scaler.protectFromPrune(ctx, node, len(holds), holds...)
 }
 

@@ -185,7 +185,8 @@ func saveDatabasesAndStop(ctx context.Context, s ports.Stop, servers []*source.M
 	defer cancel()
 	ended := make(chan []error, 1)
 	go func() {
-		ended <- parallel.Map(servers, maxConcurrentSaves, func(m *source.MemoryServer) error { return m.ShutDownWhenSignalled(ending) })
+		shutDown := func(m *source.MemoryServer) error { return m.ShutDownWhenSignalled(ending) }
+		ended <- parallel.Map(servers, maxConcurrentSaves, shutDown)
 	}()
 	if err := s.Halt(ctx, s.Workloads); err != nil {
 		return err

@@ -79,7 +79,8 @@ func (room *Effects) scheduled(s ports.ScheduleAt, with reach.ScheduleInstallati
 	written := room.writes(with, s.Textfile)
 	return host.Schedule{
 		Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token, Declared: s.Declared, Version: s.Version,
-		Config: with.ConfigFiles, Values: with.SecretValues, Keep: with.PreservedValueNames, SignKeys: with.SignKeys, StoresIn: with.PrimaryRepository, Protection: with.Protection,
+		Config: with.ConfigFiles, Values: with.SecretValues, Keep: with.PreservedValueNames, SignKeys: with.SignKeys,
+		StoresIn: with.PrimaryRepository, Protection: with.Protection,
 		Units: systemd.ScheduleUnits{At: s.At, TimeZone: s.TimeZone, EverySeconds: s.EverySeconds, Open: openTo(with, written), DataSeconds: int64(with.DataTimeLimit / time.Second),
 			Paths: written,
 			Flags: systemd.ScheduleFlags{Node: s.Node, FreshSeconds: s.FreshSeconds, Exported: s.Exported, Textfile: s.Textfile}},

@@ -162,7 +162,9 @@ func (s MoveSwarm) StopWorkloads(
 
 // SetPlacementConstraints sets the placement constraints of each service in the move to what constraintsOf returns for that
 // service.
-func (s MoveSwarm) SetPlacementConstraints(ctx context.Context, m *state.Move, constraintsOf func(state.MovedService) []string) error {
+func (s MoveSwarm) SetPlacementConstraints(
+	ctx context.Context, m *state.Move, constraintsOf func(state.MovedService) []string,
+) error {
 	return s.forEachService(ctx, m.Services, func(ctx context.Context, c *engine.Client, o state.MovedService) error {
 		return c.SetUserConstraints(ctx, o.Name, constraintsOf(o))
 	})
