@@ -183,7 +183,7 @@ func QueryEngineWithSwarmID[T any](
 type ScheduleInstallation struct {
 	ConfigFiles  map[string][]byte // the configuration's files, by their paths relative to its directory
 	SecretValues map[string][]byte // secret values, by the name of their variable or flag
-	// the names of values that are unavailable on this machine, and stay unchanged on the host
+	// PreservedValueNames names the values that are unavailable on this machine, and stay unchanged on the host.
 	PreservedValueNames []string
 	SignKeys            map[string][]byte // the private signing keys, by the repository's label
 
