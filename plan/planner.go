@@ -31,7 +31,7 @@ type planner struct {
 
 	restraints   shape.Restraints
 	restoreFlags []string // restoreFlags holds the flags of the requested restore, before their values are expanded.
-	// invariantSim and drawn are two simulations of the cluster before the first step. One checks the plan's
+	// invariantSim and pictureSim are two simulations of the cluster before the first step. One checks the plan's
 	// invariants, and the other draws Plan.Picture.
 	invariantSim, pictureSim *simulation.Simulation
 	skipRemainingPhases      bool // skipRemainingPhases is set to skip the remaining phases.

@@ -253,7 +253,7 @@ type imageChoice struct {
 	nodes []*cluster.Node // nodes are the nodes on which the service is expected to run.
 	// taskImages lists the images that the service's tasks ran at the time of the backup.
 	taskImages     []state.TaskImage
-	storedInBackup []state.BackupData // storedInBackup lists the images in ran that the backup stores.
+	storedInBackup []state.BackupData // storedInBackup lists those of taskImages that the backup stores.
 	// backupHasOtherImageWithTag is set if a node would get a different image with the same tag from the backup.
 	backupHasOtherImageWithTag bool
 }

@@ -138,11 +138,11 @@ type Purpose int
 
 // These are the purposes of a Restore.
 const (
-	Parts Purpose = iota // Parts restores selected parts of a backup into a running swarm.
+	Parts Purpose = iota // restores selected parts of a backup into a running swarm
 	// Recovery restores the swarm first, and keeps its services stopped until their data is restored.
 	Recovery
-	Continuation // Continuation finishes an interrupted restore that the swarm has a record of.
-	Rollback     // Rollback stops whole applications, and not only the services that use the data.
+	Continuation // finishes an interrupted restore that the swarm has a record of
+	Rollback     // stops whole applications, and not only the services that use the data
 )
 
 // Restore is a request to restore applications into a target swarm. AddRestoreSteps plans it.
@@ -224,8 +224,8 @@ func (r Restore) fileSources() []RestoredSource {
 	return slices.DeleteFunc(slices.Clone(r.Sources), RestoredSource.IsDump)
 }
 
-// dumpSources returns the dumps that r restores. Place.Quiesce of each lists the clients that stay stopped while it is
-// loaded.
+// dumpSources returns the dumps that r restores. Destination.Quiesce of each lists the clients that stay stopped while
+// the dump is loaded.
 func (r Restore) dumpSources() []RestoredSource {
 	return lists.Map(lists.Filter(r.Sources, RestoredSource.IsDump), func(d RestoredSource) RestoredSource {
 		d.Destination.Quiesce = dumpClientServices(d.Destination.Dump, r.Target.Services)

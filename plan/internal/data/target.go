@@ -407,7 +407,7 @@ func (r Restore) wouldRerunCompletedService(a *state.Application) bool {
 }
 
 // DropUnfulfilledConstraints decides which unsatisfiable placement constraints the restore removes, and records them in
-// r.To. It must be called before the nodes that load the services' images are chosen.
+// r.Target. It must be called before the nodes that load the services' images are chosen.
 func (p *Planner) DropUnfulfilledConstraints(r Restore) {
 	for i := range r.Target.Services {
 		if a := &r.Target.Services[i]; !r.wouldRerunCompletedService(a) {

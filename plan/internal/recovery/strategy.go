@@ -81,7 +81,7 @@ func (p *strategyBase) beginRecovery(rung document.Rung, node string) *document.
 }
 
 // reportNotAllowed adds an unmet goal for a recovery strategy that would work, but that recovery { allow } does not
-// permit. word is the missing value of allow, and what describes what the strategy would achieve.
+// permit. permission is the missing value of allow, and benefit describes what the strategy would achieve.
 func (p *strategyBase) reportNotAllowed(permission, benefit string) {
 	p.AddUnmetGoal(cluster.Unmet{Code: diag.NotAllowed, About: p.LeaderGoal(),
 		Reason: words.Sentence(fmt.Sprintf("%s, but recovery { allow } does not permit %q", benefit, permission)),
@@ -153,7 +153,7 @@ func (p *Planner) reportManagersSeenAsWorkers() bool {
 const quorumLossGracePeriod = 120 * time.Second
 
 // confirmQuorumIsLost reports whether the quorum counts as permanently lost: at once if that is certain, and otherwise
-// after patience has elapsed. If it returns false, it has added an unmet goal that explains what to check or how long
+// after quorumLossGracePeriod. If it returns false, it has added an unmet goal that explains what to check or how long
 // to wait.
 func (p *Planner) confirmQuorumIsLost() bool {
 	if stall := p.Cluster.Observed.Stall; stall != nil && len(stall.Behind) >= p.Cluster.RaftLogs.QuorumSize() {

@@ -55,8 +55,8 @@ func (p *Planner) WithNewerPartialBackups(base *lineage.Candidate) *lineage.Cand
 	return p.withOlderDatabaseImages(p.mergeNewerBackups(base, p.newerBackups, services))
 }
 
-// chooseNewerPartialBackups finds the newest good partial backup of each application, and stores the result in p.newer.
-// obstacle returns the reason why an application can't be restored from a backup, or "" if it can.
+// chooseNewerPartialBackups finds the newest good partial backup of each application, and stores the result in
+// p.newerBackups. obstacle returns the reason why an application can't be restored from a backup, or "" if it can.
 func (p *Planner) chooseNewerPartialBackups(
 	base *lineage.Candidate, services []state.Application, obstacle func(newerPartialBackup) string,
 ) {

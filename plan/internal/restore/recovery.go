@@ -126,7 +126,7 @@ func (p *Planner) PlanAfterManagersStart(through *cluster.Node, store *state.Sto
 }
 
 // addApplicationRecoverySteps adds the steps and warnings that recover the applications once the new cluster exists.
-// lacks lists the data that is already known not to be restored.
+// faults lists the data that is already known not to be restored.
 func (p *Planner) addApplicationRecoverySteps(r data.Restore, faults []state.Fault) {
 	b := r.From.Backup
 	r.ID, r.Purpose = p.Plan.Recovery.ID, data.Recovery

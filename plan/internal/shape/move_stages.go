@@ -148,7 +148,7 @@ func (s stagePlanner) limitToFinalBackupSources(n *cluster.Need, m *cluster.Move
 }
 
 // backupToRestore returns the backup to restore on the target nodes: the cut-over's final backup if it exists, and
-// otherwise the newest full one. If that backup is not usable, source adds an unmet goal and returns nil.
+// otherwise the newest full one. If that backup is not usable, it adds an unmet goal and returns nil.
 func (s stagePlanner) backupToRestore() *lineage.Candidate {
 	c := s.finder.NewestUsable(func(b *state.Backup) bool { return b.Backup == s.move.Block && !b.IsPartial() })
 	why := "there is no backup to copy"
