@@ -114,7 +114,7 @@ func (r *Runner) parseComment(number int64, found forge.Comment) *comment {
 }
 
 // writeComment stores a comment with a new status and message. If the token may not edit the existing comment, as on
-// GitLab after the token was replaced, write creates another one.
+// GitLab after the token was replaced, writeComment creates another one.
 func (r *Runner) writeComment(ctx context.Context, c *comment, s status, message string) error {
 	c.Status = s
 	if c.id != 0 {

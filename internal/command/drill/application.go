@@ -44,7 +44,8 @@ type drillRequest struct {
 	budgetTimer *time.Timer
 	// maxBytes is the size of the largest application that may be drilled. 0 means no limit.
 	maxBytes int64
-	// provedFingerprint is the application's fingerprint in an earlier drill in which the backup's images started.
+	// provedFingerprint is the hash of the application's definitions, images and data locations in an earlier drill
+	// that proved that the backup's images start.
 	provedFingerprint string
 }
 

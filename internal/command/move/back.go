@@ -19,7 +19,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// StopNew implements CutOverSteps.
+// StopNew stops the applications on the new nodes, before they return to the old ones.
 func (c *cutOverRun) StopNew(ctx context.Context, m *state.Move) error {
 	c.beginReturn(ctx, m)
 	c.hadStartedNewNodes = true
@@ -96,7 +96,8 @@ func (c *cutOverRun) drainNewNodes(ctx context.Context, m *state.Move) error {
 	return err
 }
 
-// StartOld implements CutOverSteps. A service that fails to start again is reported, but does not keep the move open.
+// StartOld starts the applications on the old nodes again. A service that fails to start is reported, but does not keep
+// the move open.
 func (c *cutOverRun) StartOld(ctx context.Context, m *state.Move) (err error) {
 	c.beginReturn(ctx, m)
 	homes := map[string]string{}
@@ -154,8 +155,8 @@ func (c *cutOverRun) beginReturn(ctx context.Context, m *state.Move) {
 	c.closeInterruptedOrWarn(ctx, m)
 }
 
-// closeInterruptedOrWarn closes the journals of the move's interrupted stages. A failure is only a warning, because an
-// open journal keeps no application stopped.
+// closeInterruptedOrWarn undoes the move's interrupted stages, or else closes their journals. A failure is only a
+// warning, because an open journal keeps no application stopped.
 func (c *cutOverRun) closeInterruptedOrWarn(ctx context.Context, m *state.Move) {
 	if err := c.closeInterruptedStages(ctx, m.Whole); err != nil {
 		c.viewBefore.Warn("An interrupted part of the move could not be cleaned up", err)

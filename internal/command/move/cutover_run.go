@@ -101,7 +101,7 @@ func (s *mover) runCutOver(ctx context.Context, job execution.Job) error {
 	})
 }
 
-// Record implements CutOverSteps.
+// Record stores the move's record, with its current phase, in the old swarm.
 func (c *cutOverRun) Record(ctx context.Context, m *state.Move) error {
 	return c.oldSwarm.WriteMoveRecord(ctx, m)
 }

@@ -104,7 +104,7 @@ func (g *stageRunner) planAndExecuteStage(ctx context.Context, stage plan.MoveSt
 }
 
 // resumeInterruptedStage resumes an interrupted run of a stage, and reports whether there was one that was not stale.
-// If there was none, it closes the journals of all stages.
+// If there was none, it undoes or closes the interrupted runs of all stages.
 func (g *stageRunner) resumeInterruptedStage(
 	ctx context.Context, stage plan.MoveStage, m *state.Move,
 ) (isFinished bool, err error) {
@@ -121,7 +121,8 @@ func (g *stageRunner) resumeInterruptedStage(
 	return false, errors.Join(err, g.closeInterruptedStages(ctx, m.Whole))
 }
 
-// closeInterruptedStages closes the journals of all interrupted stages of the move.
+// closeInterruptedStages undoes each interrupted stage of the move. If a stage has gone too far to be undone, its
+// journal is closed instead.
 func (g *stageRunner) closeInterruptedStages(ctx context.Context, isWhole bool) error {
 	runs, err := g.viewBefore.InterruptedRuns()
 	for _, run := range runs {

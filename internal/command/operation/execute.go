@@ -78,7 +78,7 @@ func (c *Commands) executeCutOver(
 	return move.RunCutOver(ctx, c.runner, progress, job)
 }
 
-// executeWithoutSteps takes up a plan that has nothing to run.
+// executeWithoutSteps handles a plan that has nothing to run, and returns the command's progress with that plan.
 func (c *Commands) executeWithoutSteps(ctx context.Context, p *plan.Plan, progress execution.Progress) execution.Progress {
 	progress.Plan = p
 	if len(p.OpenGoals()) > 0 {

@@ -11,7 +11,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// secret is an environment variable of the job whose value the forge stores. Content describes that value for the user.
+// secret is an environment variable of the CI job whose value the forge stores. Description describes that value for
+// the user.
 type secret struct{ Name, Description string }
 
 // unlockKeyVariablePattern matches the name of the variable from which the configuration reads the swarm's unlock key.

@@ -62,7 +62,7 @@ type comparison struct {
 	excluded []string
 
 	tasks []plan.Hazard
-	// faults holds the tasks that concern a service or a container, as pending checks.
+	// faults holds a pending check for each service or container that differs from the backup.
 	faults []state.Debt
 }
 
@@ -73,7 +73,8 @@ func (c *comparison) addTask(cause, instruction string, commands ...string) {
 	c.tasks = append(c.tasks, task.AsTask(document.TaskMissing, commands...))
 }
 
-// recordingFaults calls compare, and records the tasks that it adds as the fault of a service, or of a node's container.
+// recordingFaults calls compare, and records the differences that it finds as a pending check of the named service, or
+// of the named container on a node.
 func (c *comparison) recordingFaults(name, node string, compare func()) {
 	before := len(c.tasks)
 	compare()

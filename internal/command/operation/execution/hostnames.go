@@ -11,13 +11,15 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// HostnameTasks collects the tasks for the hostnames that restored data depend on. It is safe for concurrent use.
+// HostnameTasks collects what the user must do for containers that store their data under their own hostname, and so
+// find the restored data only if they keep that hostname. It is safe for concurrent use.
 type HostnameTasks struct {
 	mu    sync.Mutex
 	tasks []plan.Hazard
 }
 
-// Add adds the task for one hostname. It implements reach.Options.OnHostname.
+// Add adds the user's task for one workload whose data is stored under its container's hostname. It implements
+// reach.Options.OnHostname.
 func (h *HostnameTasks) Add(kept engine.DataHostnameNotice) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -31,8 +33,8 @@ func (h *HostnameTasks) Tasks() []plan.Hazard {
 	return slices.Clone(h.tasks)
 }
 
-// HostnameTask returns the task of making a restored hostname permanent. If the hostname could not be set, the task is of
-// the kind that fails the command.
+// HostnameTask returns the user's task of declaring the container hostname under which a workload's restored data is
+// stored. If the restore could not give the container that hostname, the task is of the kind that fails the command.
 func HostnameTask(kept engine.DataHostnameNotice) plan.Hazard {
 	switch {
 	case kept.ConfiguredHostname != "":

@@ -15,12 +15,13 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Options are the flags of a command that concern the run of a plan.
+// Options are a command's settings for the run of a plan.
 type Options struct {
 	// Request decides which parts an interrupted restore leaves out.
 	Request  planning.Request
 	Approval apply.Approval
-	// IsUnattended is set for backup runs. They skip an interrupted run that needs an approval, and install no schedules.
+	// IsUnattended is set by the command backup run, and not by a flag. Such a run skips an interrupted run that needs
+	// an approval, and installs no schedules.
 	IsUnattended bool
 }
 
@@ -89,7 +90,8 @@ type Run struct {
 	// an older one.
 	UpToDate, Reverted []string
 
-	// HostnameTasks and Tasks are what the user has to do afterwards: for the hostnames that data depend on, and otherwise.
+	// HostnameTasks and Tasks are what the user has to do afterwards. HostnameTasks concern the container hostnames
+	// under which restored data is stored, and Tasks everything else.
 	HostnameTasks, Tasks []plan.Hazard
 	// HasVerdict reports that a verdict on the run's backups was printed. AtRisk lists the applications that it has found
 	// at risk or unprotected.
