@@ -110,8 +110,9 @@ func (a *Application) writesTo(d BackupData) bool {
 	})
 }
 
-// MarkDatabaseServers updates, in place, the services that are named in servers as database servers. A server whose tasks have
-// ended is marked as stopped, instead of as having finished its work.
+// MarkDatabaseServers marks ended database servers as stopped, not finished, because a server never completes its work.
+// servers holds the names of the services that are database servers. The services are changed in place, and jobs are
+// skipped.
 func MarkDatabaseServers(services []Application, servers []string) {
 	for i := range services {
 		a := &services[i]

@@ -7,7 +7,8 @@ import (
 	"github.com/requeen/requeen/internal/base/lists"
 )
 
-// Fault is one difference between the result of a restore and the backup that was restored.
+// Fault classifies and describes one difference between a restore's result and its backup, such as a wrong image or
+// data that was not restored.
 type Fault struct {
 	// Kind is definition, image, outdated-mount, unreadable-mount, no-files, owner, not-restored, incomplete, member,
 	// lost-writes or lost-node. Later releases may add kinds.
@@ -36,8 +37,8 @@ const (
 	FaultNoFiles     FaultKind = "no-files"     // a mount that had files at the backup is empty
 	FaultOwner       FaultKind = "owner"        // a container sees the wrong owner of a mount
 	FaultNotRestored FaultKind = "not-restored" // the restore has left out a part of the backup
-	FaultIncomplete  FaultKind = "incomplete"   // a member of a replicated database does not serve, or has not rejoined it
-	FaultMember      FaultKind = "member"       // a member of a replicated database is not in order
+	FaultIncomplete  FaultKind = "incomplete"   // a source was restored without some files, which its backup lacks
+	FaultMember      FaultKind = "member"       // a member of a replicated database does not serve, or has not rejoined it
 	FaultLostWrites  FaultKind = "lost-writes"  // a member has lost writes to an older member of its database
 )
 

@@ -33,7 +33,7 @@ func (h *Host) LinkedPath(path string) *LinkedPath {
 }
 
 // ChangedLinks returns the symbolic links on the way to a path that are new or have another target than when the source
-// was backed up. backup is the ID of the backup that holds the source.
+// was backed up. backupID identifies the backup that holds the source.
 //
 // A backup records no links for a path inside a directory, or for a path that was declared later, and older releases
 // recorded none for a declared source. A link that the backup can't have recorded counts as unchanged if it is older

@@ -86,8 +86,8 @@ func (d *BackupData) ShrunkPaths() []OwnedPath {
 	return lists.Filter(d.Owned, func(o OwnedPath) bool { return o.Shrunk })
 }
 
-// For returns a copy of d as it applies to the applications that isMeant selects. If d is suspect only because paths of
-// other applications have shrunk, the result is not suspect.
+// For returns a copy of d as it applies to the applications that isSelected accepts. If d is suspect only because paths
+// of other applications have shrunk, the result is not suspect.
 func (d BackupData) For(isSelected func(application string) bool) *BackupData {
 	shrunk := d.ShrunkPaths()
 	isOfSelected := func(o OwnedPath) bool { return slices.ContainsFunc(o.Applications, isSelected) }

@@ -33,7 +33,8 @@ type Meter struct {
 	sizes   map[Part]int64 // sizes holds the expected bytes of each part.
 	waiting map[Part]bool  // waiting holds the parts whose transfer has not begun.
 	running []*transfer
-	// finishedBytes is the size of the completed transfers, and moved counts the bytes that were actually transferred.
+	// finishedBytes is the size of the completed transfers, and transferredBytes counts the bytes that were actually
+	// transferred.
 	finishedBytes, transferredBytes int64
 }
 

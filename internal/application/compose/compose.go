@@ -24,9 +24,9 @@ type Reader func(path string) (content []byte, isKnown bool)
 // includes endless.
 const maxComposeFiles = 200
 
-// ReferencedFiles returns the sorted paths of the files that the given Compose files refer to, directly or through include
-// and extends. Relative paths are resolved against dir. Each of the gaps is a clause about a file that could not be
-// read or a path that could not be resolved.
+// ReferencedFiles returns the sorted paths of the files that the given Compose files refer to, directly or through
+// include and extends. Relative paths are resolved against dir. Each of the problems is a clause about a file that
+// could not be read or a path that could not be resolved.
 func ReferencedFiles(dir string, files []string, read Reader) (paths, problems []string) {
 	p := &referenceCollector{read: read, visited: map[[2]string]bool{}}
 	for _, file := range files {
@@ -147,7 +147,7 @@ func (p *referenceCollector) addReferences(d composeFile, file, dir string) {
 }
 
 // resolvePaths returns the absolute paths for names that appear in a Compose file, and skips remote ones. It records a
-// gap for a name with a variable or "~", whose value depends on who ran Compose.
+// problem for a name with a variable or "~", whose value depends on who ran Compose.
 func (p *referenceCollector) resolvePaths(file, dir string, names ...string) (paths []string) {
 	for _, name := range names {
 		switch isRemote := strings.Contains(name, "://") || strings.HasPrefix(name, "git@"); {

@@ -78,8 +78,8 @@ func readMongoDBIdentifier(name string, content []byte) []byte {
 	return []byte(name)
 }
 
-// identifierFileIndex returns the index of the entry in identities whose name pattern matches the file, or -1 if none
-// matches.
+// identifierFileIndex returns the index of the entry in identifierFiles whose name pattern matches the file, or -1 if
+// none matches.
 func identifierFileIndex(file string) int {
 	name := path.Base(file)
 	return slices.IndexFunc(identifierFiles, func(i identifierFile) bool {
@@ -103,7 +103,7 @@ func (k Kind) HasInstanceID() bool {
 // InstanceFinder identifies database data directories from their files alone, so no server has to run. The zero value
 // is ready for use.
 type InstanceFinder struct {
-	// idDigests holds the digests of the identifiers, by data directory and then by index in identities.
+	// idDigests holds the digests of the identifiers, by data directory and then by index in identifierFiles.
 	idDigests map[string][][]string
 }
 

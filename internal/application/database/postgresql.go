@@ -39,9 +39,9 @@ const PrimaryUnreachableOutput = "unreachable\n"
 const StandbyStatusUnknownOutput = "unknown\n"
 
 // StandbyCommand returns the command that prints the replication status of the PostgreSQL server with the given data
-// directory. The command fails for a standby that does not replicate from its primary within a minute. If refills is
-// true, the command instead replaces a standby's data with the primary's, and creates the standby's replication slot.
-// The command must run as the server's user.
+// directory. The command fails for a standby that does not replicate from its primary within a minute. If shouldRebuild
+// is true, the command instead replaces a standby's data with the primary's, and creates the standby's replication
+// slot. The command must run as the server's user.
 func StandbyCommand(directory string, shouldRebuild bool) []string {
 	kind := postgreSQL
 	kind.Script += standbyScript

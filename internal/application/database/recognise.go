@@ -32,12 +32,12 @@ type Server struct {
 	// HasFilesOutsideDataDirectory is nil, they never do.
 	HasFilesOutsideDataDirectory func(DirectoryEntries) bool
 	// DataFilePattern matches the paths of the server's data files, relative to the data directory. A mount below that
-	// directory counts as part of the database only if it contains such a file. If ListDatabaseFiles is nil, no mount counts.
+	// directory counts as part of the database only if it contains such a file. If the pattern is nil, no mount counts.
 	DataFilePattern *regexp.Regexp
 }
 
-// DirectoryEntries maps names in a server's data directory to their file types. It contains only the names that a Probe
-// requested.
+// DirectoryEntries maps names in a server's data directory to their file types. It contains only the names that a
+// ProcessProbe requested.
 type DirectoryEntries map[string]Entry
 
 // Entry describes the file type of one name in a data directory. For a symbolic link, all fields but IsLink describe
@@ -53,8 +53,8 @@ type ProcessProbe struct {
 	EntriesToInspect               []string
 }
 
-// ProcessProbes returns one Probe for each process name of any known kind. Kinds that share a process name must have the same
-// lock file and log pattern.
+// ProcessProbes returns one ProcessProbe for each process name of any known kind. Kinds that share a process name must
+// have the same lock file and log pattern.
 func ProcessProbes() (list []ProcessProbe) {
 	for _, k := range supportedKinds {
 		if k.SaverProcess != "" {
