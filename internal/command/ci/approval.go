@@ -97,18 +97,19 @@ func (r *Runner) findApprover(
 	return "", rejections, nil
 }
 
-// combineApprovals returns the sum of the approved effects of a merge without a request, and of the earlier merges in
-// its plan. reason says why that sum does not cover the plan, and is "" if it does.
+// combineApprovals returns the sum of the approved effects of merges. own is the comment of the job's pull request.
+// reason says why the merges do not approve the plan, and is "" if they do.
+//
+// Each merge needs its own approval, even if the others cover the plan. The effects do not describe everything that a
+// merge changes, such as the commands that an installed schedule runs.
 func (r *Runner) combineApprovals(
-	ctx context.Context, own unappliedMerge, earlier []unappliedMerge, p *Plan,
+	ctx context.Context, merges []unappliedMerge, own *comment, p *Plan,
 ) (approved review.Effects, reason string, err error) {
-	isRerun := own.comment.Status.hasApplyStarted()
+	isRerun := own.Status.hasApplyStarted()
 	var problems []string
-	for _, merge := range append(slices.Clone(earlier), own) {
+	for _, merge := range merges {
 		var problem string
-		switch isOwn := merge.comment == own.comment; {
-		case isOwn && !merge.comment.hasEffects():
-			continue
+		switch isOwn := merge.comment == own; {
 		case merge.hasRequest:
 			problem = "It has a request, which only its own job or a manual run can apply."
 		case !isOwn && !isRerun && merge.comment.claimedStatus().isAfterMerge():
@@ -125,12 +126,11 @@ func (r *Runner) combineApprovals(
 			problems = append(problems, fmt.Sprintf("Pull request %d: %s", merge.pull.Number, problem))
 		}
 	}
-	differences := review.Compare(approved, p.Effects)
-	switch {
-	case len(differences) == 0:
-		return approved, "", nil
-	case len(problems) > 0:
+	if len(problems) > 0 {
 		return review.Effects{}, strings.Join(problems, "\n"), nil
 	}
-	return review.Effects{}, describeDifferences(differences), nil
+	if differences := review.Compare(approved, p.Effects); len(differences) > 0 {
+		return review.Effects{}, describeDifferences(differences), nil
+	}
+	return approved, "", nil
 }

@@ -3,6 +3,7 @@ package ci
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/requeen/requeen/internal/rules/review"
 	"github.com/requeen/requeen/internal/world/forge"
@@ -118,7 +119,11 @@ func (r *Runner) applyIfApproved(ctx context.Context, m plannedMerge) error {
 	reason, err := r.refusalReason(ctx, m.pull, m.comment, m.request, m.plan)
 	mayCombine := len(m.earlier) > 0 && len(m.request) == 0
 	if err == nil && reason != "" && mayCombine {
-		approved, reason, err = r.combineApprovals(ctx, unappliedMerge{pull: m.pull, comment: m.comment}, m.earlier, m.plan)
+		merges := slices.Clone(m.earlier)
+		if !isUnrelated {
+			merges = append(merges, unappliedMerge{pull: m.pull, comment: m.comment})
+		}
+		approved, reason, err = r.combineApprovals(ctx, merges, m.comment, m.plan)
 	}
 	switch {
 	case err != nil:

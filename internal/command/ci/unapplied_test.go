@@ -68,6 +68,34 @@ func TestAMergeThatCannotBeAppliedFailsLaterJobs(t *testing.T) {
 	}
 }
 
+func TestAnApprovalDoesNotCoverAnotherMergeWithTheSameEffects(t *testing.T) {
+	const install = "put-schedule on m1" // The change is the same whichever commands the schedule runs.
+	for name, mergeUnapproved := range map[string]func(*team) *apitest.Pull{
+		"the job's own merge": func(w *team) *apitest.Pull {
+			p := w.propose(install)
+			w.Merge(p)
+			return p
+		},
+		"the job's own merge, never planned": func(w *team) *apitest.Pull {
+			p := w.Open("prod/cluster.rq.hcl")
+			w.Merge(p)
+			return p
+		},
+		"an earlier merge": func(w *team) *apitest.Pull {
+			w.Merge(w.propose(install))
+			return w.mergeReadme()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onEachForge(t, func(w *team) {
+				w.approveAndMerge(w.propose(install))
+				w.fails(forge.PushEvent, mergeUnapproved(w), "Pull request 2: No ")
+				w.wantApplied()
+			})
+		})
+	}
+}
+
 func TestDriftIsNotBlamedOnAMerge(t *testing.T) {
 	onEachForge(t, func(w *team) {
 		refused := w.propose("drain w1")
