@@ -23,7 +23,7 @@ func (s *Notifier) buildRunResult(e hookEvent, outcome assessment.Outcome) (r ve
 		outcome.Made = e.others
 	}
 	v := outcome.Verdict()
-	r = verdict.RunResult{Cluster: e.Cluster, Block: e.Backup, Report: v.Report, Now: s.Now()}
+	r = verdict.RunResult{Cluster: e.Cluster, Block: e.Backup, Report: v.Report, ScheduledOn: s.ScheduledOn, Now: s.Now()}
 	newest := lists.FindPointer(outcome.Made, func(b *state.Backup) bool {
 		return b.Backup == e.Backup && b.Kind == state.KindRegular && len(b.Suspect) == 0
 	})

@@ -3,7 +3,6 @@ package verdict_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/requeen/requeen/internal/base/lists"
 	"github.com/requeen/requeen/internal/rules/verdict"
@@ -39,23 +38,48 @@ func TestAnApplicationIsNotProtectedByABackupFromBeforeItExisted(t *testing.T) {
 	}
 }
 
-func TestARemovedApplicationIsReportedByOneMachine(t *testing.T) {
+// afterRemoval returns a schedule's history, and a run that follows the removal of an application. The schedule of
+// detectedOn has detected the removal, or a manual run if that is "". The newest backup is a manual one, a day later.
+func afterRemoval(t *testing.T, detectedOn string) (verdict.History, verdict.RunResult) {
 	s := newServer(t)
 	s.deploy("blog", "w1", false, 500, 50<<20)
 	s.deploy("shop", "w1", false, 500, 50<<20)
-	schedule := s.night().NextHistory
-	s.applications, s.history = s.applications[:1], verdict.History{}
-	if sent := s.runAfter(time.Hour).Warnings; len(sent) != 1 {
-		t.Fatalf("the workstation sends %+v", sent)
-	}
-	s.backUp()
-	s.backups[0].ScheduledOn = "m1"
+	history := s.night().NextHistory
+	s.applications = s.applications[:1]
+	s.night()
+	s.backups[0].ScheduledOn = detectedOn
+	s.night()
 	r, _ := s.verdict()
 	block := s.cfg.Backups[0].Name
-	run := verdict.RunResult{Block: block, Report: r, Warnings: r.Changes(block), Now: s.now}
-	for machine, history := range map[string]verdict.History{"the schedule": schedule, "a rebuilt host": {}} {
-		if sent := run.CompareWithHistory(history).Warnings; len(run.Warnings) != 1 || len(sent) > 0 {
-			t.Errorf("%s sends %+v of %+v", machine, sent, run.Warnings)
+	return history, verdict.RunResult{Block: block, Report: r, Warnings: r.Changes(block), Now: s.now}
+}
+
+func TestAScheduleSendsEachChangeThatItHasNotDelivered(t *testing.T) {
+	for _, detectedOn := range []string{"m1", "m2", ""} {
+		for _, isSkipped := range []bool{false, true} {
+			history, run := afterRemoval(t, detectedOn)
+			run.ScheduledOn, run.IsSkipped = "m1", isSkipped
+			first := run.CompareWithHistory(history)
+			if second := run.CompareWithHistory(first.NextHistory); len(first.Warnings) != 1 || len(second.Warnings) > 0 {
+				t.Errorf("detected on %q, skipped %v: sent %+v, then %+v", detectedOn, isSkipped, first.Warnings, second.Warnings)
+			}
 		}
+	}
+}
+
+func TestANewScheduleSendsAnOldChangeOnlyIfAManualRunDetectedIt(t *testing.T) {
+	for detectedOn, want := range map[string]int{"m1": 0, "": 1} {
+		_, run := afterRemoval(t, detectedOn)
+		run.ScheduledOn = "m1"
+		if sent := run.CompareWithHistory(verdict.History{}).Warnings; len(sent) != want {
+			t.Errorf("detected on %q: sent %+v", detectedOn, sent)
+		}
+	}
+}
+
+func TestAManualRunLeavesAChangeToTheScheduleThatDetectedIt(t *testing.T) {
+	history, run := afterRemoval(t, "m1")
+	if news := run.CompareWithHistory(history); len(run.Warnings) != 1 || len(news.Warnings)+len(news.NextHistory.Warned) > 0 {
+		t.Errorf("of %+v, the run sends %+v and records %q", run.Warnings, news.Warnings, news.NextHistory.Warned)
 	}
 }

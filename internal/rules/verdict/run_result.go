@@ -23,7 +23,9 @@ type RunResult struct {
 	// IsSkipped is true if the run was skipped because a fresh backup exists. Suspect data may have been restored since
 	// that backup, so it triggers no notification.
 	IsSkipped bool
-	Now       time.Time
+	// ScheduledOn is the node whose schedule has started the run, or "" for a manual run.
+	ScheduledOn string
+	Now         time.Time
 }
 
 // NewGeneralFlaw returns a flaw that affects no particular application. name becomes its Kind, and must stay the same from one
@@ -150,9 +152,11 @@ func (n RunResult) CompareWithHistory(before History) Notification {
 		out.Ended = append(out.Ended, Trouble{Text: "the problem from the last run", Applications: out.NextHistory.Applications})
 	}
 	hasNoEntries := len(before.Applications)+len(before.Troubles)+len(before.Warned) == 0
-	isFirstRunHere := before.LastGood.IsZero() && hasNoEntries
-	before.Warned = lists.AppendNew(slices.Clone(before.Warned), n.changesReportedElsewhere(isFirstRunHere)...)
-	out.Warnings = lists.Filter(n.Warnings, func(w state.Problem) bool { return !slices.Contains(before.Warned, w.Text) })
+	if isFirstRunHere := before.LastGood.IsZero() && hasNoEntries; isFirstRunHere {
+		before.Warned = n.alreadyReportedChanges()
+	}
+	silenced := slices.Concat(before.Warned, n.changesLeftToSchedule())
+	out.Warnings = lists.Filter(n.Warnings, func(w state.Problem) bool { return !slices.Contains(silenced, w.Text) })
 	out.NextHistory.Warned = slices.Concat(before.Warned, lists.Map(out.Warnings, func(w state.Problem) string { return w.Text }))
 	if out.IsDue = out.IsDue || len(out.Ended)+len(out.Warnings) > 0; out.IsDue {
 		out.markReported()
@@ -160,19 +164,23 @@ func (n RunResult) CompareWithHistory(before History) Notification {
 	return out
 }
 
-// changesReportedElsewhere returns the texts of the data changes that a run on another machine has detected, and
-// therefore reported. A manual run may have had no way to notify. So what it has detected is sent again, except for the
-// removal of an application.
-func (n RunResult) changesReportedElsewhere(isFirstRunHere bool) (texts []string) {
-	newestAt := n.Report.newestBackupTimes[n.Block]
+// alreadyReportedChanges returns the texts of the data changes that a machine without a history does not send, because
+// runs on earlier days have detected them. A schedule does not rely on a manual run, which may have had no way to notify.
+func (n RunResult) alreadyReportedChanges() (texts []string) {
 	for _, c := range n.Report.DatedChanges(n.Block) {
-		if c.At.Equal(newestAt) && !n.IsSkipped { // this run has detected the change
-			continue
+		isOld := n.Report.newestBackupTimes[n.Block].Sub(c.At) > minReminderInterval
+		if isOld && (n.ScheduledOn == "" || n.scheduleOfBackupAt(c.At) != "") {
+			texts = append(texts, c.Text)
 		}
-		detectedOn := n.scheduleOfBackupAt(c.At)
-		isOld := newestAt.Sub(c.At) > minReminderInterval
-		isFromOtherMachine := isFirstRunHere || detectedOn != n.scheduleOfBackupAt(newestAt) || n.IsSkipped && detectedOn == ""
-		if isFirstRunHere && isOld || isFromOtherMachine && (detectedOn != "" || c.Removed != "") {
+	}
+	return texts
+}
+
+// changesLeftToSchedule returns the texts of the data changes that a manual run does not send, because a schedule has
+// detected them and retries until they are delivered. They must not be stored as sent.
+func (n RunResult) changesLeftToSchedule() (texts []string) {
+	for _, c := range n.Report.DatedChanges(n.Block) {
+		if n.ScheduledOn == "" && n.scheduleOfBackupAt(c.At) != "" {
 			texts = append(texts, c.Text)
 		}
 	}
