@@ -62,6 +62,9 @@ type History struct {
 	LastGood     time.Time `json:"last_good,omitzero"`
 }
 
+// rewordedWarnings converts the texts that older releases have stored in History.Warned to their current wording.
+var rewordedWarnings = strings.NewReplacer("A deployment can ruin ", "A deployment can corrupt ")
+
 // Trouble records one problem that a notification has reported, with when it began and when it was last reported.
 type Trouble struct {
 	Text         string    `json:"text"`
@@ -155,6 +158,7 @@ func (n RunResult) CompareWithHistory(before History) Notification {
 	if isFirstRunHere := before.LastGood.IsZero() && hasNoEntries; isFirstRunHere {
 		before.Warned = n.alreadyReportedChanges()
 	}
+	before.Warned = lists.Map(before.Warned, rewordedWarnings.Replace)
 	silenced := slices.Concat(before.Warned, n.changesLeftToSchedule())
 	out.Warnings = lists.Filter(n.Warnings, func(w state.Problem) bool { return !slices.Contains(silenced, w.Text) })
 	out.NextHistory.Warned = slices.Concat(before.Warned, lists.Map(out.Warnings, func(w state.Problem) string { return w.Text }))
