@@ -83,8 +83,9 @@ func (j *judge) schedule(node string, s state.HostSchedule) {
 	j.r.Schedules = append(j.r.Schedules, r)
 }
 
-// reportFailedRun adds the finding on a schedule whose last run failed. It is only a note once a complete backup has
-// been made since. If the schedule itself is at fault, its other checks or its next run report that.
+// reportFailedRun adds the finding on a schedule whose last run failed. It is only a note once something other than
+// that schedule has made a complete backup since. The times alone can't rule out the failed run's own backup, because
+// clocks differ. If the schedule itself is at fault, its other checks or its next run report that.
 func (j *judge) reportFailedRun(node, unit string, s state.HostSchedule) {
 	f := Finding{
 		Severity: NeedsHand, Node: node,
@@ -98,7 +99,8 @@ func (j *judge) reportFailedRun(node, unit string, s state.HostSchedule) {
 	isComplete := !slices.ContainsFunc(j.flaws, func(f verdict.Flaw) bool {
 		return f.Block == s.Backup && f.Kind == verdict.Missing
 	})
-	if newest != nil && isComplete && newest.TakenAt.After(s.Last.EndedAt.Add(-j.in.State.Host(node).ClockSkew)) {
+	endedAt := s.Last.EndedAt.Add(-j.in.State.Host(node).ClockSkew)
+	if newest != nil && isComplete && newest.ScheduledOn != node && newest.TakenAt.After(endedAt) {
 		f.Severity = Note
 		f.Text += " Backup " + newest.ID + " has succeeded since."
 	} else {

@@ -106,6 +106,22 @@ func TestLastRunNotInRepository(t *testing.T) {
 	}
 }
 
+func TestAFailedRunIsNotExcusedByItsOwnBackup(t *testing.T) {
+	for scheduledOn, want := range map[string]status.Severity{"m1": status.NeedsHand, "": status.Note} {
+		r := judged(t, "fresh", func(in *status.Input) {
+			backup, h := newest(in), host(in, "m1")
+			backup.ScheduledOn, h.ClockSkew = scheduledOn, 10*time.Minute
+			h.Schedules = []state.HostSchedule{{Cluster: in.Config.Cluster.Name, Backup: "state", Timer: "active",
+				Last: &state.ScheduledRun{EndedAt: backup.TakenAt.Add(time.Minute), Took: 2 * time.Minute}}}
+		})
+		if !slices.ContainsFunc(r.Findings, func(f status.Finding) bool {
+			return strings.HasPrefix(f.Text, "The last scheduled run") && f.Severity == want
+		}) {
+			t.Errorf("with a backup scheduled on %q, found %+v", scheduledOn, r.Findings)
+		}
+	}
+}
+
 func TestNextRun(t *testing.T) {
 	for want, c := range map[string]struct {
 		declared schema.Schedule
