@@ -52,8 +52,26 @@ func AppliesConfiguration(p *document.Plan) bool {
 
 func changeOf(s document.Step) Change {
 	isDeclared := s.Schedules() || s.Shapes() && s.Tie == nil && s.Kind != document.Rebalance
+	// Stored approvals have this risk in the ID of every step that removes a label. The plan's impacts show whether a
+	// service is affected.
+	if s.Risk == document.Safe && removesLabel(s) {
+		s.Risk = document.Interrupts
+	}
 	details := withoutVolatileFields(s)
 	return newChange(describeStep(details), details, isDeclared)
+}
+
+// removesLabel reports whether a step removes one of a node's labels, or changes its value.
+func removesLabel(s document.Step) bool {
+	if s.Change == nil || s.OldNode == nil {
+		return false
+	}
+	for key, old := range s.OldNode.Labels {
+		if value, stays := s.Change.Labels[key]; !stays || value != old {
+			return true
+		}
+	}
+	return false
 }
 
 // ObsoleteStepIDs returns the IDs of the saved plan's steps that are no longer needed. These are steps towards the

@@ -83,3 +83,22 @@ func TestFollowingInterruptions(t *testing.T) {
 		t.Errorf("no backup follows, but got %q", got)
 	}
 }
+
+func TestALabelChangeKeepsItsStoredID(t *testing.T) {
+	for name, c := range map[string]struct {
+		labels     map[string]string
+		storedRisk document.Risk
+	}{
+		"removed": {map[string]string{}, document.Interrupts},
+		"changed": {map[string]string{"spare": "no"}, document.Interrupts},
+		"added":   {map[string]string{"spare": "yes", "zone": "a"}, document.Safe},
+	} {
+		stored := document.Step{Kind: document.UpdateNode, Node: "w1", Entry: "id1", Risk: c.storedRisk,
+			Change: &document.NodeChange{Labels: c.labels}}
+		now := stored
+		now.Risk, now.OldNode = document.Safe, &document.NodeChange{Labels: map[string]string{"spare": "yes"}}
+		if changeOf(now) != changeOf(stored) {
+			t.Errorf("%s: the change is %+v, want %+v", name, changeOf(now), changeOf(stored))
+		}
+	}
+}

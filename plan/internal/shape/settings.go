@@ -98,7 +98,9 @@ func (s *changePlanner) rebalance() {
 		if n.joins {
 			s.addStepOnNode(n.node, step, why, n.node.Declared.Name, state.RebalanceLabel)
 		} else {
-			s.addStepOnEntry(n.node.Entry, n.node, step, why, n.node.Declared.Name, state.RebalanceLabel)
+			entry := *n.node.Entry
+			entry.Labels = n.labels // An earlier step has made any other change to the labels.
+			s.addStepOnEntry(&entry, n.node, step, why, n.node.Declared.Name, state.RebalanceLabel)
 		}
 	}
 }
