@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/command/operation/approval"
 	"github.com/requeen/requeen/internal/command/operation/execution"
 	"github.com/requeen/requeen/internal/command/operation/observation"
@@ -170,8 +172,9 @@ func (c *Commands) printFileWithoutSteps(job execution.Job) {
 	sink, now := execution.NewSink(c.ws, p), c.ws.Now().UTC()
 	sink.Event(apply.Event{Type: apply.RunStarted, At: now, Digest: job.Digest, Text: p.Summary})
 	for _, u := range p.Unmet {
-		sink.Event(apply.Event{Type: apply.Note, At: now, Node: u.Node,
-			Text: "not reached by this plan: " + u.Code + " " + u.Goal + ". " + u.Reason, Remedy: u.Remedy})
+		problem := cluster.UnmetError(u)
+		text := strings.TrimSpace("not reached by this plan: " + u.Code + " " + problem.Summary + ". " + problem.Detail)
+		sink.Event(apply.Event{Type: apply.Note, At: now, Node: u.Node, Text: text, Remedy: u.Remedy})
 	}
 	end := apply.Event{Type: apply.RunDone, At: now, Digest: job.Digest,
 		Text: "the plan has no steps, so there was nothing to do"}
