@@ -112,15 +112,16 @@ func (p *Planner) describeWhyDue(n *cluster.Need) string {
 }
 
 func (p *Planner) describeVerifyStep(n *cluster.Need) string {
-	return "Checks that the copy can be restored, then " + describeStorage(p.Cluster.Declared, n.Block.Repository)
+	return "Checks that the copy can be restored, then " + describeStorage(p.Cluster.Declared, n.Block.Repository, "it")
 }
 
 // describeStorage returns a clause that states whether a backup is stored in the repository encrypted or unencrypted.
-func describeStorage(cfg *schema.Config, repository string) string {
+// object is the clause's word for what is stored.
+func describeStorage(cfg *schema.Config, repository, object string) string {
 	if r := cfg.Repository(repository); r != nil && !r.Plaintext {
-		return fmt.Sprintf("encrypts it and stores it in repository %q", repository)
+		return fmt.Sprintf("encrypts %s and stores it in repository %q", object, repository)
 	}
-	return fmt.Sprintf("stores it unencrypted in repository %q", repository)
+	return fmt.Sprintf("stores %s unencrypted in repository %q", object, repository)
 }
 
 // unmetIfCannotSign returns an unmet goal if the due backup can't be signed, and otherwise nil. The check lets the plan

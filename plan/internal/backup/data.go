@@ -275,7 +275,13 @@ func (p *Data) archiveReason(n *cluster.Need, g dataGroup) string {
 	if n.Block.Incremental {
 		return p.describeIncrementalStep(n, g.sources) + rest
 	}
-	return fmt.Sprintf("Reads %s, %s%s", sourceNames(g.sources), describeStorage(p.Cluster.Declared, n.Block.Repository), rest)
+	object := "it"
+	isNamed := func(s document.DataSource) bool { return !s.Found } // Found sources share one name.
+	if len(g.sources) > 1 && slices.ContainsFunc(g.sources, isNamed) {
+		object = "the data"
+	}
+	storage := describeStorage(p.Cluster.Declared, n.Block.Repository, object)
+	return fmt.Sprintf("Reads %s, %s%s", sourceNames(g.sources), storage, rest)
 }
 
 func resumeReason(g dataGroup) string {
