@@ -105,6 +105,11 @@ func (ms *Membership) markMisaddressedNodes() {
 	}
 }
 
+// IsMisaddressed reports whether the node is one of those whose hosts answer at each other's addresses. n may be nil.
+func (n *Node) IsMisaddressed() bool {
+	return n != nil && n.Doubt != nil && n.Doubt.Code == diag.AddressesExchanged
+}
+
 // Doubts returns each distinct reason why a declared node can't be identified.
 func (ms *Membership) Doubts() (list []*Unmet) {
 	for _, n := range ms.Nodes {

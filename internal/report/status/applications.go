@@ -94,8 +94,11 @@ func (j *judge) noteUncheckedNodes(nodes []string) {
 	for _, group := range j.cluster.Membership.GroupUnchecked(nodes) {
 		text := fmt.Sprintf("The volumes, files and images of %s were not checked, "+
 			"so it is not known whether a backup holds them.", words.Few(group.Names, maxListedNames))
-		j.add(Finding{Severity: Note, Code: diag.NodeNotChecked, Text: text, Remedy: group.Remedy,
-			follows: rootCause{host: group.UnreachableHost}})
+		cause := rootCause{host: group.UnreachableHost}
+		if lists.Count(group.Names, j.isMisaddressed) == len(group.Names) {
+			cause = rootCause{addresses: true}
+		}
+		j.add(Finding{Severity: Note, Code: diag.NodeNotChecked, Text: text, Remedy: group.Remedy, follows: cause})
 	}
 }
 

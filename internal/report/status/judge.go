@@ -191,6 +191,7 @@ func (j *judge) goals() {
 			severity = Note // which is over by itself
 		}
 		f := Finding{Severity: severity, Code: u.Code, Node: u.Node, Text: u.Reason, Remedy: u.Remedy, because: u.Because}
+		f.explains.addresses = u.Code == diag.AddressesExchanged
 		if u.Code == diag.ServiceWaits && !u.Fails {
 			f.follows.host = j.awaitedHosts[u.About.Subject]
 		}

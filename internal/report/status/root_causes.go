@@ -15,10 +15,14 @@ import (
 type rootCause struct {
 	host      string // a declared node whose host can't be reached, or has yet to join the swarm
 	dueBackup string // a backup block whose next backup is due, and can be made
+	addresses bool   // nodes answer at each other's addresses
 }
 
 // rootCauseOfFlaw returns what a flaw is a consequence of, or the zero value if the flaw needs its own remedy.
 func (j *judge) rootCauseOfFlaw(f verdict.Flaw) rootCause {
+	if isUnread := f.Kind == verdict.Missing || f.Kind == verdict.UncheckedNode; isUnread && j.isMisaddressed(f.Node) {
+		return rootCause{addresses: true}
+	}
 	if f.IsOfUnreachableHost {
 		return rootCause{host: f.Node}
 	}
@@ -33,6 +37,10 @@ func (j *judge) rootCauseOfFlaw(f verdict.Flaw) rootCause {
 		return rootCause{host: hosts[0]}
 	}
 	return rootCause{}
+}
+
+func (j *judge) isMisaddressed(node string) bool {
+	return j.cluster.Membership.Node(node).IsMisaddressed()
 }
 
 // hostThatGets returns the node on which a plain apply restores a source, or "" if it does not restore the source.

@@ -177,6 +177,9 @@ func (j *judge) addMissingSourceFlaw(n *cluster.Need, s source) {
 		reason, f.Because = cmp.Or(o.Text, reason), o.Because
 	}
 	switch {
+	case node.IsMisaddressed(): // s.node may name the wrong host.
+		f.cause = sourcesPlaceholder + " can't be read, because a node answers at another node's address"
+		f.remedy, f.Because = node.Doubt.Remedy, cluster.Cause{}
 	case node != nil && node.Host.Looked != state.Present:
 		f.cause, f.remedy, f.Because = describeUnreachableNode(node), unreachableNodeRemedy(node), cluster.Cause{}
 		if f.IsOfUnreachableHost = s.live == nil || s.live.Found; !f.IsOfUnreachableHost {
