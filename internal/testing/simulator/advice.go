@@ -104,7 +104,7 @@ func unwrap(output string) string {
 // remedyPattern matches a command up to the end of its sentence, or a line of HCL.
 var remedyPattern = regexp.MustCompile(`(?m)(docker (?:service (?:update|rollback|scale|rm)|node (?:update|rm|demote)) .*?)(?:[.,;] |\.?$)` +
 	`|(requeen (?:plan|apply|abandon|backup run \w+)(?: '?-\S*[^\s.,;:)])*)` +
-	`|(On \w+: rm \S+/hold|availability = "active"|block of \w+: labels = \{.*?\}` +
+	`|(On \w+: rm \S+/hold|availability = "active"|node "\w+": labels = \{.*?\}` +
 	`|replaces = \["\w+"\] into the node)`)
 
 // subject identifies a problem across rounds.
@@ -170,8 +170,8 @@ func (r *Run) follow(command string) {
 		r.backend.RemoveHolds(strings.TrimSuffix(words[1], ":"))
 	case words[0] == "replaces":
 		r.declareFormerName(strings.Trim(words[2], `["]`))
-	case words[0] == "block":
-		r.setAttribute(nodeHeader(strings.TrimSuffix(words[2], ":")), words[3], strings.Join(words[5:], " "))
+	case words[0] == "node":
+		r.setAttribute(nodeHeader(strings.Trim(words[1], `":`)), words[2], strings.Join(words[4:], " "))
 	case words[1] == "backup":
 		r.noteBackup(func() Result { return r.requeen(Fault{}, words[1:]...) })
 	case words[1] == "abandon":

@@ -107,8 +107,8 @@ func (r *Run) checkIsAccepted(printed printedRestore) {
 	}
 }
 
-// refusalPattern matches the output of a plan that can't restore what was asked for.
-var refusalPattern = regexp.MustCompile(`(?m)^Error: |Not planned: (restore|bring back|put files back)`)
+// refusalPattern matches the output of a plan that can't restore what was asked for. A line may end at any space.
+var refusalPattern = regexp.MustCompile(`(?m)^Error: |Not\s+planned:\s+(restore|bring\s+back|put\s+files\s+back)`)
 
 // checkLossIsOpen reports the advice to restore a backup if the services have all that it holds, and so has a newer one.
 func (r *Run) checkLossIsOpen(printed printedRestore) {

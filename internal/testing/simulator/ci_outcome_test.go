@@ -20,13 +20,13 @@ func TestCIFailsWithThePlan(t *testing.T) {
 		}
 		p.Review(pull, apitest.Writer, apitest.Approved)
 		p.Merge(pull)
-		p.job(forge.PushEvent, pull, 1, "setting the labels and availability of w1")
+		p.job(forge.PushEvent, pull, 1, "set the availability to drain  done in")
 
 		p.play("power-on w2")
 		repair := p.review(p.Open("cluster.rq.hcl"))
 		if comment := repair.Comments[0].Body; !strings.Contains(comment, "Approve this commit now") {
 			p.t.Errorf("the comment should invite a merge:\n%s", comment)
 		}
-		p.job(forge.PushEvent, repair, 0, "adding w2 to the swarm")
+		p.job(forge.PushEvent, repair, 0, "join as a worker  done in")
 	})
 }
