@@ -51,9 +51,9 @@ func loadImage(ctx context.Context, t *task) error {
 		t.startBackgroundUnpack(ctx)
 		t.prefetchImages(ctx)
 	}
-	err := t.loadOnNodes(ctx, t.runner.Applications.LoadImage, finalTag)
+	err := t.loadOnNodes(ctx, t.runner.Applications.LoadImage, t.finalTag)
 	if err != nil && t.Plan.Recovery != nil && t.hasLostNode(ctx) {
-		err = t.loadOnNodes(ctx, t.runner.Applications.LoadImage, finalTag)
+		err = t.loadOnNodes(ctx, t.runner.Applications.LoadImage, t.finalTag)
 	}
 	err = t.WrapActionError(ctx, "Loading "+SourceID(t.Step), err)
 	if run, is := errors.AsType[*runerr.RunError](err); is {

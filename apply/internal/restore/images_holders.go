@@ -18,8 +18,12 @@ type imageReference func(ports.ImageLoad, ports.ImageLoaded) string
 
 // finalTag returns the tag that a load gives its image. It does so even if the image was already present, because an
 // interrupted run may have loaded it.
-func finalTag(l ports.ImageLoad, _ ports.ImageLoaded) string {
-	return cmp.Or(l.Tag, state.LoadedImageTag(state.SourceVolumeOrPath(l.Name)))
+func (t *task) finalTag(l ports.ImageLoad, _ ports.ImageLoaded) string {
+	reference := state.SourceVolumeOrPath(l.Name)
+	if image := t.runner.sourceInBackup(l.Backup, state.DataImage+"."+l.Name).Image; image != nil {
+		reference = image.Reference // with its digest, which the source's name omits
+	}
+	return cmp.Or(l.Tag, state.LoadedImageTag(reference))
 }
 
 // stagedImageID returns the ID of a staged image, which has no tag yet.
@@ -38,7 +42,7 @@ func (t *task) protectImagesFromPrune(ctx context.Context, l ports.ImageLoad, re
 func (t *task) protectPrefetchedImages(ctx context.Context, loads []ports.ImageLoad, loaded []ports.ImageLoaded) {
 	tags := make([]string, len(loaded))
 	for i := range loaded {
-		tags[i] = finalTag(loads[i], loaded[i])
+		tags[i] = t.finalTag(loads[i], loaded[i])
 	}
 	_ = t.protectImagesFromPrune(ctx, loads[0], tags...) // the step of each image tries again, and reports a failure
 }
