@@ -141,10 +141,10 @@ func preparedText(op ports.Operation, done raftdir.Prepared) string {
 		words = append(words, op.Routine.Mark("its address was "+done.OldAddress))
 	}
 	if len(done.Withheld) > 0 {
-		words = append(words, "services that stay stopped until their data is restored: "+strings.Join(done.Withheld, ", "))
+		words = append(words, "the services that stay stopped until their data is restored: "+strings.Join(done.Withheld, ", "))
 	}
 	if len(done.Jobs) > 0 {
-		words = append(words, "jobs that use the data and run again before it is restored: "+strings.Join(done.Jobs, ", "))
+		words = append(words, "the jobs that use the data and run again before it is restored: "+strings.Join(done.Jobs, ", "))
 	}
 	others := fmt.Sprintf("%d others are", len(done.Removed))
 	if len(done.Removed) == 1 {
