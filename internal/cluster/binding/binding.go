@@ -60,7 +60,7 @@ type Binding struct {
 	// LastRestoreID has the form of a restore's ID. Only restores with a later ID still change the binding.
 	LastRestoreID string
 	NewDataCause  Cause
-	// NewDataSince is when the Cause took effect. It is zero if a backup already had the new data.
+	// NewDataSince is when NewDataCause took effect. It is zero if a backup already had the new data.
 	NewDataSince time.Time
 	// WritesReviewedAt is the time up to which writes to copies other than the homes are accounted for, or were given up.
 	WritesReviewedAt time.Time

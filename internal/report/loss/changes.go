@@ -71,7 +71,7 @@ func isRunning(losses []scenario, name string) bool {
 	})
 }
 
-// afterPlan returns a survey of the swarm as it would be once the plan has run. The backups stay as they are now.
+// afterPlan returns a predictor for the swarm as it would be once the plan has run. The backups stay as they are now.
 func (s *lossPredictor) afterPlan(p *plan.Plan) *lossPredictor {
 	next, st := *s, *s.in.State
 	st.Swarm = forecast.NewObservedWorld(s.cluster).SimulateSteps(p.Steps).SimulatedSwarm()

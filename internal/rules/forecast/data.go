@@ -327,7 +327,7 @@ func (s *service) missingPrerequisite(n *Node) string {
 	return ""
 }
 
-// missingImageText is the result of lack for a node that does not have the service's image.
+// missingImageText is the result of missingPrerequisite for a node that does not have the service's image.
 const missingImageText = "its image"
 
 // mayPullMissingImage reports whether the node is missing only the service's image, and may be able to pull it from a

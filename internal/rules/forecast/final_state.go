@@ -187,9 +187,9 @@ type missingData struct {
 	sourceIDs []string
 }
 
-// missingDataAfterPlan returns, by service name, the data that services lack after the plan. If isLucky is true, it
-// assumes the best case: Swarm places each task with its data if it can, and copies that were not measured do not
-// differ. Otherwise it assumes the worst case.
+// missingDataAfterPlan returns, by service name, the data that services lack after the plan. If assumeBestCase is true,
+// Swarm places each task with its data if it can, and copies that were not measured do not differ. Otherwise it assumes
+// the worst case.
 func (w *World) missingDataAfterPlan(
 	p *document.Plan, ends map[string]*finalServiceState, homes []state.DataHome, assumeBestCase bool,
 ) map[string]missingData {

@@ -22,7 +22,7 @@ type service struct {
 	tasks []*task
 	// globalTasks lists the tasks of a global service, one for each node that has or had a task.
 	globalTasks []*task
-	// cachedRequirements caches the result of filters.
+	// cachedRequirements caches the result of schedulingRequirements.
 	cachedRequirements *placement.Task
 
 	// lastChangeStepID is the ID of the last plan step that ended or started one of the service's tasks.
@@ -131,8 +131,8 @@ func (s *service) newTask(p state.PlannedTask, n *Node) *task {
 	return t
 }
 
-// addReplicatedTasks adds a task for each replica of a replicated service. If rests is true, requeen has temporarily
-// scaled the service to 0, and its tasks count as running on the nodes that hold their data.
+// addReplicatedTasks adds a task for each replica of a replicated service. If isTemporarilyStopped is true, requeen has
+// scaled the service to 0 for a while, and its tasks count as running on the nodes that hold their data.
 func (s *service) addReplicatedTasks(replicas int, isTemporarilyStopped bool) {
 	planned := slices.DeleteFunc(slices.Clone(s.Tasks), s.hasRunningPredecessor)
 	if !isTemporarilyStopped {

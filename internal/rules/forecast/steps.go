@@ -114,7 +114,7 @@ func (w *World) simulateNodeUpdate(s document.Step, n *Node) {
 	}
 }
 
-// simulateLeave removes a node from the simulated swarm. If the node is undeclared and its host is still running, leave
+// simulateLeave removes a node from the simulated swarm. If the node is undeclared and its host is still running, it
 // adds a forecast for each standalone container that stays on that host.
 func (w *World) simulateLeave(s document.Step, n *Node) {
 	staysAlive := s.Kind.Effect() == document.EntryRemoved && n.Declared == nil && !n.isLost

@@ -65,7 +65,7 @@ type Node struct {
 	homeBeforeJoin state.Home
 	// capacityUsers lists the tasks that used the node's capacity before the simulated changes.
 	capacityUsers []capacityUser
-	// cachedFilterProperties caches the result of filtered.
+	// cachedFilterProperties caches the node's properties in the form that the scheduler's filters check.
 	cachedFilterProperties *placement.Node
 }
 

@@ -192,8 +192,8 @@ func (h *workloadHistory) observeContainer(s state.ContainerState, now time.Time
 	}
 }
 
-// firstSeenRunning returns when the watch first saw a task running, or now if the task is new. A trusted task counts as
-// having run for minStableUptime.
+// firstSeenRunning returns when the watch first saw a task running, or now if the task is new. If skipsUptimeWait is
+// set, the task counts as having run for minStableUptime.
 func (h *workloadHistory) firstSeenRunning(id string, now time.Time) time.Time {
 	if h.skipsUptimeWait {
 		return now.Add(-minStableUptime)

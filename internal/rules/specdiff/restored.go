@@ -19,8 +19,8 @@ func DifferingPaths(a, b state.Spec) (paths []string) {
 // tasks separately, when it waits for the services.
 var fieldsChangedByRestore = []string{"image", "constraints", "replicas", "force-update"}
 
-// DifferencesAfterRestore returns the paths of the fields in which a restored service or container (live) differs from its backup
-// (held). Changes that a restore makes on purpose are ignored.
+// DifferencesAfterRestore returns the paths of the fields in which the spec of a restored service or container differs
+// from the backed-up spec. Changes that a restore makes on purpose are ignored.
 func DifferencesAfterRestore(backedUp, live state.Spec) []string {
 	hasNamedVolumes := differsOnlyByNamedVolumes(backedUp, live)
 	paths := slices.DeleteFunc(DifferingPaths(backedUp, live), func(path string) bool {
