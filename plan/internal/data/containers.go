@@ -22,7 +22,7 @@ const containersTimeout = 2 * time.Hour
 
 // Container is a standalone container that is restored from a backup.
 type Container struct {
-	Record state.BackupContainer // Record is the backup's record of the container.
+	Record state.BackupContainer // the backup's record of the container
 	Node   *cluster.Node         // Node is the node on which the container belongs now.
 }
 

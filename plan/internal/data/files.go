@@ -28,7 +28,7 @@ type filesRestore struct {
 	goal   cluster.Goal
 	backup *state.Backup    // backup is the backup that stores the source.
 	source state.BackupData // source is the volume or directory that contains the files.
-	paths  []string         // paths are the requested paths, relative to the source.
+	paths  []string         // the requested paths, relative to the source
 }
 
 // AddRestoreFilesStep adds the step that restores the given paths of the one source that -only selects. It returns a refusal if

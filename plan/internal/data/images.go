@@ -250,7 +250,7 @@ func ImageSelector(reference string) string {
 type imageChoice struct {
 	*Images
 	document.ServiceImage
-	nodes []*cluster.Node // nodes are the nodes on which the service is expected to run.
+	nodes []*cluster.Node // the nodes on which the service is expected to run
 	// taskImages lists the images that the service's tasks ran at the time of the backup.
 	taskImages     []state.TaskImage
 	storedInBackup []state.BackupData // storedInBackup lists those of taskImages that the backup stores.

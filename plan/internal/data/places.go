@@ -46,7 +46,7 @@ func resticRefusal(id string, lack state.ResticLack) *dataRefusal {
 
 // RestoredSource is a volume, directory or dump from a backup, together with its destination under the current configuration.
 type RestoredSource struct {
-	Source state.BackupData // Source is the backup's record of the source.
+	Source state.BackupData // the backup's record of the source
 	// Destination is where the data is restored. Its Quiesce field lists every service that uses it.
 	Destination   cluster.Source
 	Node          *cluster.Node

@@ -149,7 +149,7 @@ const (
 type Restore struct {
 	ID      string
 	Purpose Purpose
-	Reason  string             // Reason is the sentence that opens the description of the first step.
+	Reason  string             // the sentence that opens the description of the first step
 	From    *lineage.Candidate // From is the backup to restore, with its repository.
 	// NewerBackupByApplication maps an application to the ID of the newer backup from which its parts are taken.
 	NewerBackupByApplication map[string]string
@@ -193,9 +193,9 @@ type Objects struct {
 	// BeforeData runs before any source is restored, for services that stay stopped until then.
 	BeforeData      Definitions
 	DatabaseServers Definitions           // DatabaseServers defines the database services into which dumps are loaded.
-	Networks        Definitions           // Networks defines the networks that standalone containers need.
-	Rest            Definitions           // Rest defines all other objects.
-	Services        []document.ObjectBack // Services lists the services that the steps define and the run waits for.
+	Networks        Definitions           // defines the networks that standalone containers need
+	Rest            Definitions           // defines all other objects
+	Services        []document.ObjectBack // the services that the steps define and the run waits for
 	// ContainersLeftStopped lists the IDs of the containers that a rollback does not start again.
 	ContainersLeftStopped []string
 }

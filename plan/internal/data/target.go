@@ -104,8 +104,8 @@ type Target struct {
 	// Services are the swarm's services.
 	Services      []state.Application
 	ServicesKnown bool         // ServicesKnown is false if the services are unknown because the backup was not opened.
-	Nodes         []TargetNode // Nodes are the nodes that accept tasks.
-	Inactive      []TargetNode // Inactive lists the drained and paused nodes.
+	Nodes         []TargetNode // the nodes that accept tasks
+	Inactive      []TargetNode // the drained and paused nodes
 	// JoiningNodes lists the hosts that get their data before they accept tasks, as when a host is replaced or in a move.
 	JoiningNodes []*cluster.Node
 	// FormerNodes are the nodes from the time of the backup, each with the node that replaces it.

@@ -31,11 +31,11 @@ type Draft struct {
 	// BackupNeeds holds the status of each backup block. It is nil if the plan does not consider backups.
 	BackupNeeds []*cluster.Need
 	BusyNodes   []string // BusyNodes lists the nodes on which another requeen run is active.
-	Err         error    // Err is the first invariant violation that the simulation found in a step.
+	Err         error    // the first invariant violation that the simulation found in a step
 	// ForecastWorld is the forecast of the swarm after the steps. It is nil unless the plan has a forecast.
 	ForecastWorld *forecast.World
 
-	findings []health.Finding // findings caches the result of HealthFindings.
+	findings []health.Finding // caches the result of HealthFindings
 	// unexpandedOnly is In.Only as the user typed it, before its selectors were expanded to sources.
 	unexpandedOnly []string
 }
