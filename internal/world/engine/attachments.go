@@ -166,9 +166,9 @@ var attachRetryDelay = 2 * time.Second
 var transientAttachErrorPattern = regexp.MustCompile(
 	`attaching to network failed|network \S+ not found|after successful attachment`)
 
-// attachUntilAddressAssigned calls attach until Swarm has assigned the container's address on the network named by
-// only, or on all networks if only is "". After an attachment has timed out, Docker bypasses the managers on the next
-// try, and picks an address that may belong to a service. Only calling detach makes Docker ask the managers again.
+// attachUntilAddressAssigned calls attach until Swarm has assigned the container's address on onlyNetwork, or on all
+// networks if onlyNetwork is "". After an attachment has timed out, Docker bypasses the managers on the next try, and
+// picks an address that may belong to a service. Only calling detach makes Docker ask the managers again.
 func (c *Client) attachUntilAddressAssigned(
 	ctx context.Context, id, onlyNetwork string, attach, detach func() error,
 ) (failure error) {
@@ -200,7 +200,7 @@ func (c *Client) attachUntilAddressAssigned(
 }
 
 // findNetworkWithUnassignedAddress returns the name of an overlay network on which a container has an address that
-// Swarm did not assign, or "" if there is none. If only is not "", it checks just that network.
+// Swarm did not assign, or "" if there is none. If onlyNetwork is not "", it checks just that network.
 func (c *Client) findNetworkWithUnassignedAddress(ctx context.Context, id, onlyNetwork string) (string, error) {
 	one, err := c.api.ContainerInspect(ctx, id)
 	if err != nil || one.NetworkSettings == nil {

@@ -24,7 +24,7 @@ const holderProgramDirectory = "/.requeen"
 func isHolderContainer(s container.Summary) bool { return s.Labels[state.HolderLabel] != "" }
 
 // holderContainerConfig returns the configuration of a holder, an idle container that runs a program from the host. The
-// holder has no network and no privileges, and Docker removes it when it exits. holds is the value of its
+// holder has no network and no privileges, and Docker removes it when it exits. labelValue is the value of its
 // state.HolderLabel.
 func holderContainerConfig(
 	labelValue, image string, program state.Program, args ...string,

@@ -97,7 +97,7 @@ func holderOwnerName(owner state.HolderOwner) string {
 }
 
 // ProtectFromPrune protects volumes and images from a prune by starting idle holder containers that use them. It keeps
-// the holders that are already running. A hold for a service covers all its containers on this Docker daemon. Volumes
+// the holders that are already running. A service's protection covers all its containers on this Docker daemon. Volumes
 // that do not exist are skipped.
 func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder, holds ...PruneProtection) error {
 	all, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
@@ -120,8 +120,8 @@ func (c *Client) ProtectFromPrune(ctx context.Context, sleep SleepProgramFinder,
 	})...)
 }
 
-// objectsPerHolder returns the image and volumes of each holder container that the hold needs. all lists the Docker
-// daemon's containers, newest first.
+// objectsPerHolder returns the image and volumes of each holder container that the protection needs. all lists the
+// Docker daemon's containers, newest first.
 func (h PruneProtection) objectsPerHolder(all []container.Summary) []protectedObjects {
 	if service := h.Owner.Service; service != "" {
 		tasks := containersWithLabel(all, labelServiceName, service)

@@ -31,8 +31,8 @@ func stopServicePermanently(spec *swarm.ServiceSpec) bool {
 	return true
 }
 
-// keepStoppedForRestore makes the new spec of a service keep it stopped, if the service's current spec, now, is waiting
-// for a restore. When that restore ends, the service gets the scale of the new spec.
+// keepStoppedForRestore changes spec, a service's new spec, to keep the service stopped if its current spec shows that
+// it is waiting for a restore. When that restore ends, the service gets the scale of the new spec.
 func keepStoppedForRestore(spec, current *swarm.ServiceSpec) error {
 	restore := current.Labels[state.ScaleWaitsLabel]
 	if restore == "" {

@@ -70,7 +70,7 @@ func (l *look) detectStalledSwarm(ctx context.Context, rows []row, s *state.Stat
 	}
 }
 
-// hasCommittedAfter queries the leader r again, and reports whether it shows an object that was written after the raft
+// hasCommittedAfter queries the leader again, and reports whether it shows an object that was written after the raft
 // entry index. That disproves a stall, whatever the logs on the disks show.
 func (l *look) hasCommittedAfter(ctx context.Context, leader row, index uint64) bool {
 	if m, ok := l.ports.machine(leader.host.Name); ok && leader.good() {

@@ -167,7 +167,7 @@ func (b *batch) store(ctx context.Context, first ports.DataRequest) (err error) 
 }
 
 // openResticRepository opens the node's restic repository with the password that is stored on the host, and loads the
-// earlier backups. If the host has no password yet, open gives it one.
+// earlier backups. If the host has no password yet, it stores a new one there.
 func (b *batch) openResticRepository(ctx context.Context, repo *repository.Repository) error {
 	name := repo.HostPasswordFileName(b.node)
 	password, err := b.host.EnsureResticPassword(ctx, b.machineID, name, "")

@@ -37,7 +37,7 @@ type fileStats struct {
 }
 
 // applyTo copies the statistics into a source's record, and decides whether the source may shrink without an alarm.
-// d.MayShrink must still have its declared value. If c is nil, describe does nothing.
+// d.MayShrink must still have its declared value. If c is nil, applyTo does nothing.
 func (c *fileStats) applyTo(d *state.BackupData) {
 	if c == nil {
 		return
