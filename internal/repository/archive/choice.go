@@ -84,8 +84,8 @@ func (c *Selection) Accept(e Entry) bool {
 	return true
 }
 
-// Err returns a *MissingPathsError or an *HardLinkTargetError if the selection is incomplete, and nil otherwise. It
-// must be called after the last entry was passed to Accept.
+// Err returns a *MissingPathsError or a *HardLinkTargetError if the selection is incomplete, and nil otherwise. It must
+// be called after the last entry was passed to Accept.
 func (c *Selection) Err() error {
 	if len(c.missingPaths) > 0 {
 		return &MissingPathsError{Paths: c.missingPaths}

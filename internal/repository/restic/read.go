@@ -108,7 +108,7 @@ func (r Repository) openResticDump(ctx context.Context, snapshot, name string, r
 	})
 }
 
-// pipeThrough returns a reader of what convert writes while it reads from. It closes from afterwards.
+// pipeThrough returns a reader of what convert writes while it reads input. It closes input afterwards.
 func pipeThrough(ctx context.Context, input io.ReadCloser, convert func(io.Writer, io.Reader) error) io.ReadCloser {
 	return newGoroutineReader(ctx, func(_ context.Context, to io.Writer) error {
 		defer func() { _ = input.Close() }()

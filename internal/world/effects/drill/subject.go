@@ -172,8 +172,8 @@ func (c *BackupApplications) SelectForDrill(application string, upstreams ...str
 	return s
 }
 
-// addWorkload adds a workload to the subject, with its image, data and definition from b. It records what b lacks of
-// them.
+// addWorkload adds a workload to the selection, with its image, data and definition from b. It records which of them b
+// lacks.
 func (s *Selection) addWorkload(b *state.Backup, w Workload) {
 	images := lists.Filter(b.Data, func(d state.BackupData) bool {
 		if d.Kind != state.DataImage {
@@ -305,9 +305,9 @@ func isDataMount(m state.DataMount) bool {
 	return m.Type == state.MountVolume || applications.IsDataPath(m.Source, "")
 }
 
-// Fingerprint returns a short hash of the subject's definitions, images and data locations, and of the path and text of
-// the page that the drill expects. The hash is stored unencrypted. So it is short, and it covers random IDs, which keep
-// anyone from guessing a secret from it.
+// Fingerprint returns a short hash of the selection's definitions, images and data locations, and of the path and text
+// of the page that the drill expects. The hash is stored unencrypted. So it is short, and it covers random IDs, which
+// keep anyone from guessing a secret from it.
 func (s *Selection) Fingerprint(path, text string) string {
 	parts := lists.Map(s.Workloads, func(w Workload) string { return w.definition })
 	for _, d := range s.Backup.Data {

@@ -78,7 +78,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// respond writes the response to one of restic's requests. If requeen redirects to a signed URL, answer downloads the
+// respond writes the response to one of restic's requests. If requeen redirects to a signed URL, respond downloads the
 // range from the storage, and requests from requeen whatever the storage fails to send.
 func (p *proxy) respond(w http.ResponseWriter, r *http.Request) error {
 	var first, last int64

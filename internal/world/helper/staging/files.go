@@ -19,9 +19,9 @@ import (
 	"github.com/requeen/requeen/internal/world/helper/changes"
 )
 
-// reuseExistingFile reports whether a staged file is unchanged since it was last verified. If the file is missing, link
+// reuseExistingFile reports whether a staged file is unchanged since it was last verified. If the file is missing, it
 // first hard-links the live file into the staged tree, provided that its metadata match. For a file that still needs
-// verifying, link sets f.Verified to the fingerprint from before the content is read.
+// verifying, it sets f.Verified to the fingerprint from before the content is read.
 func (b *build) reuseExistingFile(at directoryPair, f *File) (isDone bool, _ error) {
 	st, err := at.staged.stat(f.Name)
 	if errors.Is(err, fs.ErrNotExist) && b.mayHardLinkLiveFile(at, f) {
