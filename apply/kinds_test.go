@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // Every kind of step can be run for each of its purposes.
@@ -21,6 +22,8 @@ func TestEveryKindIsRun(t *testing.T) {
 				s.DataRestore = &plan.DataRestore{}
 			case plan.ForObjects:
 				s.Objects = &plan.ObjectsBack{}
+			case plan.ForMaintenance:
+				s.Maintenance = &document.MaintenanceWork{}
 			case plan.ForMove: // the steps of a cut-over stand for plans of their own
 				continue
 			case plan.ForShape, plan.ForKeeping, plan.ForSchedule:

@@ -51,6 +51,7 @@ func (f *failurePolicy) restartStopped(ctx context.Context, err error) string {
 	report := f.backups.RestartStoppedManagers(ctx, err, mayAct)
 	report = strings.TrimSpace(report + " " + f.backups.RestartStoppedServices(ctx, mayAct))
 	report = strings.TrimSpace(report + " " + f.restores.RestartUnchangedApplications(ctx, mayAct))
+	report = strings.TrimSpace(report + " " + f.maintenance.DescribeNode())
 	if mayAct {
 		f.services.RestartAfterRecovery(ctx)
 	}

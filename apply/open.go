@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/backup"
 	"github.com/requeen/requeen/apply/internal/locks"
+	"github.com/requeen/requeen/apply/internal/maintenance"
 	"github.com/requeen/requeen/apply/internal/recovery"
 	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/internal/runerr"
@@ -54,10 +55,13 @@ func newRunner(p Ports, req Request) *runner {
 	r.recoveries = &recovery.Runner{Shared: shared, Restores: r.restores, Recoverer: p.Recoverer}
 	r.shapes = &shape.Runner{Shared: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper, Hosts: p.Hosts}
 	r.schedules = &schedule.Runner{Shared: shared, Scheduler: p.Scheduler}
+	r.maintenance = &maintenance.Runner{Shared: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper,
+		Hosts: p.Hosts, Maintainer: p.Maintainer}
 	r.Locks.CheckHolds = r.recoveries.VerifyEnginesStillStopped
 
 	for _, addKinds := range []func(step.Table){r.backups.RegisterStepKinds, r.recoveries.RegisterStepKinds,
-		r.shapes.RegisterStepKinds, r.restores.RegisterStepKinds, r.schedules.RegisterStepKinds} {
+		r.shapes.RegisterStepKinds, r.restores.RegisterStepKinds, r.schedules.RegisterStepKinds,
+		r.maintenance.RegisterStepKinds} {
 		addKinds(r.kinds)
 	}
 	return r
@@ -139,6 +143,8 @@ func checkRequiredPorts(p Ports, pl *plan.Plan) error {
 		switch {
 		case s.Shapes() && p.Shaper == nil:
 			return errors.New("this program does not support changing nodes or swarm settings")
+		case s.Maintains() && p.Maintainer == nil:
+			return errors.New("this program does not support reboots and upgrades")
 		case s.BringsObjects() && p.Objects == nil:
 			return errors.New("this program does not support restoring swarm objects")
 		case needsApplications && p.Applications == nil:

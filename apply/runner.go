@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/requeen/requeen/apply/internal/backup"
+	"github.com/requeen/requeen/apply/internal/maintenance"
 	"github.com/requeen/requeen/apply/internal/recovery"
 	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/internal/scaling"
@@ -33,11 +34,12 @@ type stepRunners struct {
 	ports    Ports
 	services *scaling.Services
 
-	backups    *backup.Runner
-	recoveries *recovery.Runner
-	shapes     *shape.Runner
-	restores   *restore.Runner
-	schedules  *schedule.Runner
+	backups     *backup.Runner
+	recoveries  *recovery.Runner
+	shapes      *shape.Runner
+	restores    *restore.Runner
+	schedules   *schedule.Runner
+	maintenance *maintenance.Runner
 }
 
 // Start runs a plan, or continues it where its journal shows that an earlier try was interrupted. The error of a run
@@ -115,7 +117,7 @@ func (r *runner) ready(ctx context.Context) error {
 	readyBackups := func(ctx context.Context) error { return r.backups.PrepareHosts(ctx, r.onFailure.continueWithOthers) }
 	return inOrder(ctx, r.backups.ReconcileInterrupted, r.restores.SkipExcludedSources, r.checkResticAvailable, r.recoveries.Prepare, r.shapes.ReadyKeyDelivery,
 		r.restores.StageImages, r.restores.PrepareContainers, r.services.ProtectRestoredVolumes, r.restores.StageData,
-		r.shapes.ReadyUnlocks, r.schedules.Prepare, readyBackups)
+		r.shapes.ReadyUnlocks, r.maintenance.ReadyUnlocks, r.schedules.Prepare, readyBackups)
 }
 
 // runSteps runs the plan's steps in their order. One that fails ends the run, unless onFailure finds that others do

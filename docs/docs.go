@@ -25,6 +25,7 @@ var Guides = []Guide{
 	{"roll-back", "Roll an application back after a bad release", rollBack},
 	{"panels", "Use requeen with CapRover, Dokploy or Portainer", panels},
 	{"one-file", "Find a file in the backups, and put it back", section(restoreData, "Restore a single file")},
+	{"maintenance", "Reboot hosts and upgrade Docker", maintenance},
 	{"move", "Move to another server", move},
 	{"import", "Restore a backup that was made without requeen",
 		section(restoreByHand, "Import a backup made without requeen")},
@@ -67,6 +68,8 @@ var (
 	rollBack string
 	//go:embed how-to/panels.md
 	panels string
+	//go:embed how-to/maintenance.md
+	maintenance string
 	//go:embed how-to/move.md
 	move string
 	//go:embed how-to/restore-by-hand.md

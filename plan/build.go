@@ -62,6 +62,12 @@ func build(in Input, restraints shape.Restraints) (*planner, error) {
 	if err := p.runPhases(p.phasesOf(kind)); err != nil {
 		return nil, err
 	}
+	if kind == ordinary || kind == partial {
+		var err error
+		if p, err = p.withMaintenance(); err != nil {
+			return nil, err
+		}
+	}
 	p.finder.WarnOfChosenCopies()
 	p.shape.AddForecast()
 	p.restores.Data.PlanReplicatedStoreMembers()

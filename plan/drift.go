@@ -67,7 +67,8 @@ func FindDrift(cfg *schema.Config, st *state.State, now time.Time) *Drift {
 		if move := cluster.UnmetForBlockingMove(c.Observed); move != nil { // it has changed nodes on purpose
 			d.Differs = append(d.Differs, move.Worded())
 		} else {
-			d.Differs = slices.Concat(d.Differs, c.Drift.Differences(), c.Drift.KeptLabelDifferences(), applicationDrift(c))
+			d.Differs = slices.Concat(d.Differs, c.Drift.Differences(), c.Drift.KeptLabelDifferences(),
+				c.Drift.EngineDifferences(), c.Drift.UnfinishedMaintenance(), applicationDrift(c))
 		}
 	}
 	for _, n := range c.Membership.Nodes {

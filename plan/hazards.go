@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/internal/backup"
 	"github.com/requeen/requeen/plan/internal/latest"
+	"github.com/requeen/requeen/plan/internal/maintenance"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -63,6 +64,7 @@ func (p *planner) hazards() {
 	p.shape.StrangerHazard()
 	p.shape.ZoneHazard()
 	p.shape.VersionHazard()
+	maintenance.WarnOfSplitOverlays(p.Draft)
 	p.cloneHazard()
 	for _, s := range p.Plan.Steps {
 		p.stepHazards(s)

@@ -138,6 +138,11 @@ const (
 	Leave             = document.Leave
 	UpdateSwarm       = document.UpdateSwarm
 	Rebalance         = document.Rebalance
+	EnterMaintenance  = document.EnterMaintenance
+	Install           = document.Install
+	Reboot            = document.Reboot
+	CheckMounts       = document.CheckMounts
+	LeaveMaintenance  = document.LeaveMaintenance
 	TieService        = document.TieService
 	Quiesce           = document.Quiesce
 	ArchiveData       = document.ArchiveData
@@ -177,6 +182,8 @@ const (
 	ForSchedule = document.ForSchedule
 	ForObjects  = document.ForObjects
 	ForMove     = document.ForMove
+
+	ForMaintenance = document.ForMaintenance
 
 	StageLast   = document.StageLast
 	StageReturn = document.StageReturn

@@ -169,5 +169,5 @@ func (p *planner) withTargetsPrefix(summary string) string {
 	case len(p.Plan.Steps) == 0 && len(p.Plan.Unmet) == 0:
 		summary = "nothing to do"
 	}
-	return fmt.Sprintf("partial, for %s alone: %s", words.List(p.In.Targets), summary)
+	return fmt.Sprintf("partial, for %s alone: %s", words.List(p.Plan.Targets), summary)
 }

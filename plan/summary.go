@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/draft"
+	"github.com/requeen/requeen/plan/internal/maintenance"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -48,7 +49,8 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if text := p.restores.ObjectsSummary(); text != "" && p.Plan.Recovery == nil {
 		parts = append(parts, text)
 	}
-	parts = append(parts, p.backups.CleanupSummary(needs), p.shape.Summary(), p.backups.Repositories.CopySummary(needs), p.backups.Repositories.PruneSummary(), p.schedules.Summary())
+	parts = append(parts, p.backups.CleanupSummary(needs), p.shape.Summary(), maintenance.Summary(p.Plan),
+		p.backups.Repositories.CopySummary(needs), p.backups.Repositories.PruneSummary(), p.schedules.Summary())
 	parts = slices.DeleteFunc(parts, func(text string) bool { return text == "" })
 	if len(parts) > 0 && p.Plan.Recovery == nil && !p.Plan.Creates() {
 		parts = append(parts, p.kept())
@@ -111,6 +113,8 @@ func (p *planner) kept() string {
 	switch {
 	case alone:
 		return "the only manager is down meanwhile"
+	case lowest.Spare < 0:
+		return "the swarm has no quorum meanwhile"
 	case !stops && !counts:
 		return "no manager is stopped"
 	}

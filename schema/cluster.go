@@ -54,7 +54,7 @@ var clusterSpec = &blockSpec{
 		{name: "default_addr_pool_mask_length", typ: "number", def: asItIs + "; a new swarm has 24", doc: "The prefix length of those subnets.", effect: fixed,
 			misuse: []string{"more than 29, or less than the prefix length of a pool (10.0.0.0/8 if you give none)"}},
 	},
-	blocks: []*blockSpec{settingsSpec},
+	blocks: []*blockSpec{settingsSpec, maintenanceSpec},
 	example: `cluster "prod" {
   autolock   = true
   unlock_key = env("PROD_UNLOCK_KEY")
@@ -104,6 +104,7 @@ func (l *loader) readClusterBlock(c *content) {
 	out.Disposable, out.Durable = l.readDurabilityPatterns(c, "disposable"), l.readDurabilityPatterns(c, "durable")
 	l.readNetwork(c, &out)
 	out.Settings = l.readSettings(c)
+	out.Maintenance = l.readMaintenance(c)
 	if l.cfg.Cluster.Name == "" {
 		l.cfg.Cluster = out
 	}

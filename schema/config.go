@@ -60,7 +60,8 @@ type Cluster struct {
 	Disposable      []string      `json:",omitempty"` // patterns of sources whose loss does no harm
 	Durable         []string      `json:",omitempty"` // patterns of sources that are never disposable
 
-	Settings Settings
+	Settings    Settings
+	Maintenance Maintenance `json:",omitzero"`
 
 	// How the engines take part; fixed when a swarm is made or joined.
 	ListenAddr                string // ADDRESS:PORT or INTERFACE:PORT

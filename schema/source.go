@@ -106,6 +106,7 @@ func (w *sourceWriter) cluster(c *Cluster, keyVariable string) {
 	w.texts("default_addr_pool", c.DefaultAddrPool)
 	w.number("default_addr_pool_mask_length", int64(c.DefaultAddrPoolMaskLength))
 	w.nested("settings", w.settings(&c.Settings))
+	w.nested("maintenance", w.maintenance(&c.Maintenance))
 	w.end()
 }
 

@@ -20,6 +20,8 @@ type Ports struct {
 	Recoverer Recoverer
 	// Shaper may be nil where no plan that changes the cluster's shape is run.
 	Shaper Shaper
+	// Maintainer may be nil if no plan reboots nodes or upgrades Docker.
+	Maintainer Maintainer
 	// Scheduler may be nil where no plan that puts schedules on hosts is run.
 	Scheduler Scheduler
 	// Objects may be nil where no plan that brings single objects back is run.

@@ -59,6 +59,10 @@ func Group(p *plan.Plan) (*Sequences, error) {
 // add finds the step's sequence, or begins one. A step that is not for a backup stands by
 // itself.
 func (g *Sequences) add(s plan.Step) (*Sequence, error) {
+	if before := g.ByStep[s.ID-1]; s.Maintains() && before != nil && before.Last().Maintains() && before.Last().Node == s.Node {
+		before.Steps = append(before.Steps, s) // the maintenance of one node is one sequence
+		return before, nil
+	}
 	if of := s.Purpose(); of != plan.ForBackup {
 		alone := &Sequence{Purpose: of, Steps: []plan.Step{s}}
 		if of == plan.ForRecovery {
@@ -192,7 +196,8 @@ func (q *Sequence) MetBy() string {
 		return "the data is already restored"
 	case plan.ForRecovery:
 		return "This recovery has already finished, and its swarm answers"
-	case plan.ForBackup, plan.ForShape, plan.ForKeeping, plan.ForSchedule, plan.ForObjects, plan.ForMove:
+	case plan.ForBackup, plan.ForShape, plan.ForKeeping, plan.ForSchedule, plan.ForObjects, plan.ForMove,
+		plan.ForMaintenance:
 	}
 	return "the repository already has a recent enough backup"
 }

@@ -22,6 +22,7 @@ func addRequestFlags(cmd *cobra.Command, request *planning.Request, helpPrefix s
 			"recovery.allow must permit restore")
 	cmd.Flags().BoolVar(&request.CutOver, "cut-over", false,
 		helpPrefix+"stop the applications, and start them on the nodes that they move to (replaces, takes)")
+	addRebootFlag(cmd, &request.Reboot, helpPrefix)
 	cmd.Flags().StringVar(&request.Onto, "onto", "",
 		"with -restore: restore on the manager `NODE` (default recovery.restore_onto, or the backup's own manager)")
 	cmd.Flags().StringSliceVar(&request.Only, "only", nil,

@@ -80,6 +80,7 @@ first
 .BR requeen\-roll\-back (1),
 .BR requeen\-panels (1),
 .BR requeen\-one\-file (1),
+.BR requeen\-maintenance (1),
 .BR requeen\-move (1),
 .BR requeen\-import (1),
 .BR requeen\-restore\-by\-hand (1),

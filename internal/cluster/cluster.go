@@ -39,6 +39,7 @@ func Join(cfg *schema.Config, st *state.State) *Cluster { return JoinAs(cfg, st,
 // JoinAs is Join for the swarm with the given identity.
 func JoinAs(cfg *schema.Config, st *state.State, id Identity) *Cluster {
 	membership := newMembership(cfg, st, id)
+	membership.leaveAvailabilityToMaintenance()
 	history := newBackupHistory(cfg, st, id.ID)
 	durability := newDurabilityRules(cfg, st)
 	recoveries := &Recoveries{Declared: cfg, Observed: st, membership: membership, history: history}

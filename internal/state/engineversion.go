@@ -1,6 +1,10 @@
 package state
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
 
 // IsNewerEngine reports whether Docker version a is later than version b, comparing only the major and minor numbers. An
 // older Docker may not be able to read what a newer one wrote. It returns false if either version can't be parsed.
@@ -23,4 +27,32 @@ func EngineMajorMinor(version string) string {
 		return version
 	}
 	return fmt.Sprintf("%d.%d", major, minor)
+}
+
+// engineNumbers returns the major, minor and patch numbers of a Docker version. Numbers that can't be parsed are 0.
+func engineNumbers(version string) []int {
+	numbers := make([]int, 3)
+	_, _ = fmt.Sscanf(version, "%d.%d.%d", &numbers[0], &numbers[1], &numbers[2])
+	return numbers
+}
+
+// CompareEngines compares two Docker versions like cmp.Compare. It ignores suffixes such as "+dfsg3".
+func CompareEngines(a, b string) int { return slices.Compare(engineNumbers(a), engineNumbers(b)) }
+
+// PlainEngineVersion returns a Docker version without a package's suffix, such as "28.5.2" for "28.5.2+dfsg3".
+func PlainEngineVersion(version string) string {
+	if end := strings.IndexAny(version, "+-~"); end > 0 {
+		return version[:end]
+	}
+	return version
+}
+
+// CanShareEncryptedOverlays reports whether two Docker versions can exchange traffic on an encrypted overlay network.
+// According to the release notes of Docker 29.2.1, a few versions encrypt it in a way that no other version accepts.
+func CanShareEncryptedOverlays(a, b string) bool {
+	encryptsDifferently := func(version string) bool {
+		isEarly29 := CompareEngines(version, "29.0.0") >= 0 && CompareEngines(version, "29.2.0") <= 0
+		return isEarly29 || slices.Contains([]string{"25.0.13", "25.0.14", "28.2.2"}, PlainEngineVersion(version))
+	}
+	return encryptsDifferently(a) == encryptsDifferently(b)
 }

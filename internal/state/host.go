@@ -29,6 +29,8 @@ type Host struct {
 	BootID   string   `json:"boot_id,omitempty"`
 	System   string   `json:"system,omitempty"` // "linux/amd64", in Go's names
 	Restic   Restic   `json:"restic,omitzero"`  // the host's own
+	// IsRebootRequired reports that the host has the file /run/reboot-required.
+	IsRebootRequired bool `json:"is_reboot_required,omitempty"`
 
 	// Addresses are those of its interfaces. A host without the program ip reports none.
 	Addresses []InterfaceAddress `json:"addresses,omitempty"`

@@ -215,7 +215,9 @@ type Step struct {
 	Service string `json:"service,omitempty"`
 	// Tie says of a tie step which service it ties to which node.
 	Tie *Tie `json:"tie,omitempty"`
-	// Command is what a check step runs, as it was reviewed with the plan.
+	// Maintenance is set for every step of a rolling reboot or Docker upgrade.
+	Maintenance *MaintenanceWork `json:"maintenance,omitempty"`
+	// Command is what a check or install step runs, as it was reviewed with the plan.
 	Command string `json:"command,omitempty"`
 	// Live tells of an archive step, and of the verify step after it, that the engine runs on
 	// while its state is copied.
@@ -270,7 +272,7 @@ type SwarmChange = state.SwarmChange
 
 // BringsBack tells whether a step lets a node that the swarm lists take part in it again.
 // It takes nothing from a quorum, so that it waits for no repository's lock.
-func (s Step) BringsBack() bool { return s.Shapes() && s.Kind.StartsEngine() }
+func (s Step) BringsBack() bool { return s.Purpose() == ForShape && s.Kind.StartsEngine() }
 
 // Expiry is for how long a plan that destroys may be begun (safety rule 21).
 const Expiry = time.Hour

@@ -63,6 +63,8 @@ type Forecast struct {
 	// IsForced reports that requeen forces an update of the service if its restart policy leaves it without a running
 	// task.
 	IsForced bool `json:"is_forced,omitempty"`
+	// IsDownMeanwhile reports that the service or container is down for as long as a maintenance restarts its node.
+	IsDownMeanwhile bool `json:"is_down_meanwhile,omitempty"`
 	// OldCopies lists the nodes in After that have an outdated copy of the data. It is set only in the forecast for a
 	// loss of hosts.
 	OldCopies []string `json:"old_copies,omitempty"`

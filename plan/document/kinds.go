@@ -67,6 +67,13 @@ const (
 	CreateObjects Kind = "create"         // networks, configs, secrets or services are made anew
 	UpdateService Kind = "update-service" // a service becomes what it was
 
+	// These kinds occur only in a rolling reboot or Docker upgrade, whose steps all have Step.Maintenance set.
+	EnterMaintenance Kind = "enter-maintenance" // the state record gets what the node must have again afterwards
+	Install          Kind = "install"           // the configured command installs a Docker version, and Docker restarts
+	Reboot           Kind = "reboot"            // the host reboots, and answers with a new boot ID
+	CheckMounts      Kind = "check-mounts"      // the node's mounts are back, and its standalone containers start
+	LeaveMaintenance Kind = "leave-maintenance" // the state record shows the node as done
+
 	// CopyAhead brings copies of a move's data to the new node, beside their places.
 	CopyAhead Kind = "copy-ahead"
 
@@ -104,6 +111,8 @@ const (
 	ForSchedule Purpose = "schedule" // a timer on a host is put there or taken away
 	ForObjects  Purpose = "objects"  // single objects of a backup come back into a swarm that lives
 	ForMove     Purpose = "move"     // applications go to other nodes
+	// ForMaintenance is the purpose of the steps that reboot nodes or upgrade Docker.
+	ForMaintenance Purpose = "maintenance"
 )
 
 // Effect is the change that a step makes to nodes, services or data. The forecast, the check for a stale plan and the
@@ -113,7 +122,7 @@ type Effect int
 // The effects. Each kind has exactly one.
 const (
 	NoEffect       Effect = iota + 1 // none of the others; the step's fields say what it does to services and containers
-	EngineStops                      // for a backup, until a later step starts the engine
+	EngineStops                      // for a backup or a maintenance, until a later step starts the engine
 	EngineHeld                       // a recovery stops the engine, and keeps it from starting
 	EngineStarts                     // an engine that is started or unlocked takes part in the swarm again
 	SwarmMade                        // the host leads a new cluster
@@ -199,7 +208,9 @@ var (
 	forMove     = []Purpose{ForMove}
 	forAnyNode  = []Purpose{ForRecovery, ForShape}
 	forAnyData  = []Purpose{ForBackup, ForData}
-	forAnyStart = []Purpose{ForBackup, ForRecovery, ForShape}
+	forAnyStart = []Purpose{ForBackup, ForRecovery, ForShape, ForMaintenance}
+
+	forMaintenance = []Purpose{ForMaintenance}
 )
 
 // kinds has one row for each kind of step.
@@ -220,18 +231,18 @@ var kinds = map[Kind]kindRow{
 	Init:       {word: "init", effect: SwarmMade, purposes: forAnyNode, quorum: true, replaces: true},
 	Join:       {word: "join", effect: NodeJoins, site: onHost, letsBack: always, purposes: forAnyNode, quorum: true, throughSwarm: true, replaces: true}, // a worker is no part of the quorum
 	RemoveNode: {word: "remove", effect: EntryRemoved, letsBack: always, purposes: forAnyNode, throughSwarm: true},
-	UpdateNode: {word: "update", effect: NodeUpdated, letsBack: always, purposes: forAnyNode, throughSwarm: true, unseen: true},
+	UpdateNode: {word: "update", effect: NodeUpdated, letsBack: always, purposes: []Purpose{ForRecovery, ForShape, ForMaintenance}, throughSwarm: true, unseen: true},
 	Await:      {word: "await", effect: NoEffect, purposes: forRecovery, throughSwarm: true},
 
 	RotateJoinTokens: {word: "rotate join tokens by", effect: NoEffect, purposes: forRecovery, throughSwarm: true, unseen: true},
 	RotateUnlockKey:  {word: "rotate unlock key by", effect: NoEffect, purposes: forRecovery, throughSwarm: true, unseen: true},
-	Check:            {word: "check by", effect: NoEffect, purposes: forRecovery, throughSwarm: true, unseen: true, judges: true},
+	Check:            {word: "check by", effect: NoEffect, purposes: []Purpose{ForRecovery, ForMaintenance}, throughSwarm: true, unseen: true, judges: true},
 
 	Promote:     {word: "promote", effect: RoleChanges, role: state.RoleManager, purposes: forShape, quorum: true},
 	Demote:      {word: "demote", effect: RoleChanges, role: state.RoleWorker, purposes: forShape, quorum: true},
 	Leave:       {word: "take out", effect: NodeLeaves, site: onHost, purposes: forShape, throughSwarm: true},
 	UpdateSwarm: {word: "update the swarm's settings by", effect: NoEffect, site: onSwarm, purposes: forShape, throughSwarm: true, unseen: true},
-	TieService:  {word: "tie", effect: NoEffect, site: onSwarm, purposes: forShape, throughSwarm: true, unseen: true},
+	TieService:  {word: "tie", effect: NoEffect, site: onSwarm, purposes: []Purpose{ForShape, ForMaintenance}, throughSwarm: true, unseen: true},
 	Rebalance:   {word: "spread", effect: ServiceForced, site: onSwarm, purposes: forShape, throughSwarm: true, unseen: true},
 
 	Quiesce:           {onData: true, word: "quiesce", effect: ServicesStop, commands: "run its commands before", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
@@ -244,10 +255,16 @@ var kinds = map[Kind]kindRow{
 	MakeMounts:        {word: "make mounts on", effect: NoEffect, site: onHost, purposes: []Purpose{ForData}, unseen: true},
 	StopContainers:    {word: "stop containers on", effect: ContainersStop, purposes: []Purpose{ForData}, unseen: true},
 	RestoreContainers: {word: "restore containers on", effect: NoEffect, purposes: []Purpose{ForData}, unseen: true},
-	AwaitServices:     {word: "await services by", effect: NoEffect, purposes: []Purpose{ForRecovery, ForData, ForObjects, ForShape}, throughSwarm: true, unseen: true, judges: true},
+	AwaitServices:     {word: "await services by", effect: NoEffect, purposes: []Purpose{ForRecovery, ForData, ForObjects, ForShape, ForMaintenance}, throughSwarm: true, unseen: true, judges: true},
 
 	CreateObjects: {word: "create by", effect: NoEffect, purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
 	UpdateService: {word: "update a service by", effect: NoEffect, purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
+
+	EnterMaintenance: {word: "begin the maintenance of", effect: NoEffect, site: onHost, purposes: forMaintenance, quorum: true, unseen: true},
+	Install:          {word: "install Docker on", effect: EngineStops, site: onHost, purposes: forMaintenance, quorum: true},
+	Reboot:           {word: "reboot", effect: EngineStops, site: onHost, purposes: forMaintenance, quorum: true},
+	CheckMounts:      {word: "check the mounts of", effect: NoEffect, site: onHost, purposes: forMaintenance, unseen: true},
+	LeaveMaintenance: {word: "end the maintenance of", effect: NoEffect, purposes: forMaintenance, quorum: true, unseen: true},
 
 	CopyAhead: {word: "copy ahead to", effect: NoEffect, purposes: []Purpose{ForData}, unseen: true},
 	CatchUp:   {word: "catch up on", effect: NoEffect, purposes: forMove, unseen: true},

@@ -15,6 +15,10 @@ type Request struct {
 	Only       []string `json:"only,omitempty"`        // Only are the values of -only.
 	Exclude    []string `json:"exclude,omitempty"`     // Exclude are the values of -exclude.
 	Files      []string `json:"files,omitempty"`       // Files are the values of -files.
+	// Reboot is the value of -reboot: all, required or cancel.
+	Reboot RebootMode `json:"reboot,omitempty"`
+	// EndedBoots maps each node that earlier runs of the same maintenance have rebooted to its boot ID from before.
+	EndedBoots map[string]string `json:"ended_boots,omitempty"`
 	// IsBackupUnopened reports that the swarm's restore was planned without opening its backup, as with -state.
 	IsBackupUnopened bool `json:"is_backup_unopened,omitempty"`
 	// Accepted lists the data whose loss had already been approved when the plan was made.

@@ -14,13 +14,15 @@ func (s Step) Purpose() Purpose {
 	switch {
 	case s.Kind == HoldClients || s.Kind == CheckRows:
 		return ForDrill
+	case s.Maintains():
+		return ForMaintenance
 	case s.RestoresData():
 		return ForData
 	case s.OfRecovery():
 		return ForRecovery
 	case s.Objects != nil && slices.Contains(possible, ForObjects):
 		return ForObjects
-	case len(possible) == 1:
+	case len(possible) == 1, s.Kind == Check:
 		return possible[0]
 	case s.Backup == "" && s.Run == "" && slices.Contains(possible, ForShape):
 		return ForShape
@@ -39,12 +41,12 @@ func (s Step) RestoresData() bool { return s.DataRestore != nil }
 func (s Step) RestoresSource() bool { return s.Kind == RestoreVolume || s.Kind == LoadImage }
 
 // Shapes reports whether the step changes the cluster's nodes or settings to match the configuration, or brings a
-// declared node back up.
-func (s Step) Shapes() bool { return s.Purpose() == ForShape }
+// declared node back up. That includes the steps of a maintenance.
+func (s Step) Shapes() bool { return s.Purpose() == ForShape || s.Maintains() }
 
 // ChangesPlacement reports whether the step changes the nodes on which services may run.
 func (s Step) ChangesPlacement() bool {
-	if !s.Shapes() || s.BringsBack() {
+	if s.Purpose() != ForShape || s.BringsBack() {
 		return false
 	}
 	return s.Kind != UpdateSwarm && !s.Kind.Judges()

@@ -31,6 +31,8 @@ type Simulation struct {
 	Rung     document.Rung // of the recovery
 	forced   int           // the step that made a new cluster
 	kept     keeping
+
+	nodeInMaintenance string // the name of the node that is being rebooted or upgraded, or ""
 }
 
 // Begin begins where the observation ends.
@@ -86,6 +88,9 @@ func (s *Simulation) ID(name string) string { return s.byName[name] }
 func (s *Simulation) Step(step document.Step) error {
 	if step.OfRecovery() {
 		return s.recovery(step)
+	}
+	if step.Maintains() {
+		return s.maintenance(step)
 	}
 	if step.Shapes() {
 		return s.shape(step)

@@ -121,7 +121,7 @@ func (r *Run) plannedChecks() []state.Debt {
 		}
 	}
 	// A task may exit with status 0 when its engine stops.
-	stopsEngine := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Stop })
+	stopsEngine := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind.Effect() == document.EngineStops })
 	for i, d := range debts {
 		a := r.Seen.Swarm.Application(d.Name)
 		hasRunWithoutFinishing := a != nil && a.Ran() && a.Completed == 0
@@ -142,7 +142,7 @@ func (r *Run) plannedChecks() []state.Debt {
 func (r *Run) stopsSlowRestartingTask(t state.PlannedTask) bool {
 	return t.IsSlowToReplace() && slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
 		h := r.Seen.Host(s.Node)
-		return s.Kind == plan.Stop && h != nil && h.IsNode(t.NodeID)
+		return s.Kind.Effect() == document.EngineStops && h != nil && h.IsNode(t.NodeID)
 	})
 }
 

@@ -101,6 +101,14 @@ func (table Table) Find(s plan.Step) Row {
 	return table[key{purpose, s.Kind}]
 }
 
+// Get returns the implementation of a kind for a purpose, or the zero Row if there is none.
+func (table Table) Get(purpose plan.Purpose, kind plan.Kind) Row { return table[key{purpose, kind}] }
+
+// Set adds or replaces the implementation of a kind for a purpose.
+func (table Table) Set(purpose plan.Purpose, kind plan.Kind, row Row) {
+	table[key{purpose, kind}] = row
+}
+
 type key struct {
 	purpose plan.Purpose
 	kind    plan.Kind

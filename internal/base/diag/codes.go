@@ -223,15 +223,25 @@ const (
 	PlanExpired           = "RQ411"
 	NotRestored           = "RQ412"
 	CheckFailed           = "RQ413"
-	KeyNotDelivered       = "RQ414"
-	RepositoryEmptied     = "RQ420"
-	DataUsed              = "RQ421"
-	DataNotRead           = "RQ430"
-	ServicesNotResumed    = "RQ431"
-	CommandAfterFailed    = "RQ450"
-	NoClusterLock         = "RQ456"
-	ApprovalLapsed        = "RQ440"
-	NotGivenUp            = "RQ441"
+
+	// The codes of rolling reboots and Docker upgrades.
+	MaintenanceLosesQuorum = "RQ484"
+	EngineDowngrade        = "RQ485"
+	OverlayVersions        = "RQ486"
+	EngineVersionDiffers   = "RQ487"
+	MaintenanceRefused     = "RQ488"
+	MaintenanceUnfinished  = "RQ489"
+	MaintenanceStopped     = "RQ490"
+
+	KeyNotDelivered    = "RQ414"
+	RepositoryEmptied  = "RQ420"
+	DataUsed           = "RQ421"
+	DataNotRead        = "RQ430"
+	ServicesNotResumed = "RQ431"
+	CommandAfterFailed = "RQ450"
+	NoClusterLock      = "RQ456"
+	ApprovalLapsed     = "RQ440"
+	NotGivenUp         = "RQ441"
 )
 
 // Codes gives the whole table, sorted by ID.
@@ -972,6 +982,34 @@ var codes = []Code{
 		"Fix what the command reports, then run requeen apply: it continues with that command. If the command itself " +
 			"is wrong, correct recovery.verify first. The next apply then closes this run, and plans the remaining " +
 			"work."},
+	{MaintenanceLosesQuorum, Destructive, "The swarm has no quorum while a manager restarts",
+		"With one or two managers, nothing can be deployed or rescheduled until that manager is back. Tasks on the " +
+			"other nodes keep running. If the manager does not come back, the swarm needs a recovery.",
+		"Approve it at a time when nobody deploys, or add managers first."},
+	{EngineDowngrade, Destructive, "Docker is downgraded",
+		"An older Docker may not be able to read what a newer one has written. A manager that can't read its state " +
+			"has to join again, and the last one needs a restore.",
+		"Check maintenance.engine_version. If the older version is what you want, approve it."},
+	{OverlayVersions, Hazard, "Docker versions can't share encrypted overlay networks",
+		"Docker 25.0.13, 25.0.14, 28.2.2 and 29.0.0 to 29.2.0 can't exchange traffic with any other version on " +
+			"overlay networks that have the option encrypted. Other networks are not affected.",
+		"If you have such networks, expect them to be split until all nodes run the same version."},
+	{EngineVersionDiffers, Hazard, "Nodes run another Docker version than the declared one",
+		"A plan upgrades them only if maintenance.install is set, and never together with a recovery or a restore. " +
+			"The difference alone fails no such run, and no scheduled one.",
+		"Set maintenance.install, or install that version yourself. Then: requeen apply"},
+	{MaintenanceRefused, Refusal, "Nodes can't be rebooted or upgraded now",
+		"A maintenance needs a healthy swarm and a backup, and must be able to keep each service with its data. It " +
+			"never restarts the host on which requeen runs. The message names what is in the way.",
+		"Do what the message says, and plan again."},
+	{MaintenanceUnfinished, Refusal, "A reboot or an upgrade is not finished",
+		"A run has failed or was interrupted. One node may still be drained, and the services with data on it are " +
+			"then down. The swarm records how far the run has come, so any machine can continue.",
+		"To skip the remaining reboots, add -reboot=cancel. To continue: requeen apply"},
+	{MaintenanceStopped, Refusal, "A reboot or an upgrade has stopped",
+		"A step has failed, so no further node was touched. The message describes the state of the current node. " +
+			"No node is rebooted twice when you continue.",
+		"Fix the cause, and then continue: requeen apply"},
 	{KeyNotDelivered, Refusal, "The new unlock key was not delivered",
 		"The swarm has a new unlock key, but only its running managers know it. If all of them stop now, the swarm " +
 			"can't be unlocked.",

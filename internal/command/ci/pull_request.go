@@ -87,7 +87,7 @@ func (r *Runner) planRequestFiles(
 	}
 	toPlan := request
 	if hasStarted && len(request) > 0 {
-		toPlan, reviewed = request.continuation(), review.Effects{}
+		toPlan, reviewed = request.continuation(), review.Effects{Boots: reviewed.Boots}
 	}
 	p, result := r.Cluster.Plan(ctx, toPlan, reviewed)
 	return request, p, result

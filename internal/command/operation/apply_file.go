@@ -55,7 +55,7 @@ func (c *Commands) openFile(opts ApplyOptions, file string) (job execution.Job, 
 	}
 	if opts.IsSet() || c.ws.AutoApprove {
 		return job, diag.Diagnostic{Severity: diag.Error,
-			Summary: "-backup, -restore, -target and -auto-approve can't be used with a plan file",
+			Summary: "-backup, -reboot, -restore, -target and -auto-approve can't be used with a plan file",
 			Detail:  "apply runs a plan file exactly as it was reviewed, without asking.",
 			Remedy:  "remove those flags, or the file"}
 	}

@@ -77,7 +77,7 @@ func (opts PlanOptions) check(noLock bool) error {
 	}
 	if opts.RefreshOnly && (opts.IsSet() || opts.Out != "" || noLock) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-refresh-only does not make a plan",
-			Detail: "So it can't be combined with -out, -backup, -create, -restore, -onto, -only, -exclude, -target " +
+			Detail: "So it can't be combined with -out, -backup, -create, -reboot, -restore, -onto, -only, -exclude, -target " +
 				"or -lock=false.",
 			Remedy: "remove those flags, or remove -refresh-only"}
 	}

@@ -221,6 +221,9 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions, progress 
 	if err != nil {
 		return progress, err
 	}
+	if yields, err := s.yieldToMaintenance(opts, p, progress.Known.Latest); yields {
+		return progress, err
+	}
 	newest := newestCounting(p, opts.Name)
 	if age := s.Now().Sub(newest.TakenAt); newest.ID != "" && age < opts.Fresh && !hasFailedSources(progress.Known.Latest, newest.ID) {
 		w.Backup, s.notifier.RecentBackup = false, newest

@@ -99,7 +99,7 @@ func (v planView) forecastDiff() (diff layout.Diff) {
 	for _, group := range words.GroupBy(news, key) {
 		f, action, most := group[0], layout.Update, mostRows
 		switch {
-		case f.Outcome.IsTrouble():
+		case f.Outcome.IsTrouble() || f.IsDownMeanwhile:
 			action, most = layout.Alert, len(group)
 		case v.isVerbose || v.isReview:
 			most = len(group)

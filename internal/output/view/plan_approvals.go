@@ -57,6 +57,9 @@ var approvalEffects = map[string]string{
 	diag.ConstraintDropped: "removes a placement constraint",
 	diag.HostDiffers:       "changes a node's addresses",
 	diag.ScheduleForeign:   "stops the schedule of another configuration",
+
+	diag.MaintenanceLosesQuorum: "leaves the swarm without a leader for a while",
+	diag.EngineDowngrade:        "installs an older Docker version",
 }
 
 // isOntoEmptyHosts reports whether a plan needs approvals only because it restores a backup, onto hosts on which it

@@ -83,6 +83,8 @@ func nodeChange(steps []plan.Step) layout.Change {
 	manager, worker := strconv.Quote(state.RoleManager), strconv.Quote(state.RoleWorker)
 	for _, step := range steps {
 		switch {
+		case step.Maintains():
+			addMaintenanceChange(&c, step)
 		case step.Kind == plan.Promote:
 			set(layout.Attribute{Name: "role", Old: worker, New: manager})
 		case step.Kind == plan.Demote:

@@ -86,7 +86,11 @@ func (v planView) stepTable() layout.Table {
 // stepGroups groups the plan's steps by table row. More than fewSteps steps that differ only in their nodes or sources
 // share one row, unless the output is verbose.
 func (v planView) stepGroups() (groups [][]plan.Step) {
-	for _, group := range words.GroupBy(v.Steps, func(step plan.Step) string {
+	steps := v.Steps
+	if !v.isVerbose {
+		groups, steps = foldedMaintenance(steps), slices.DeleteFunc(slices.Clone(steps), plan.Step.Maintains)
+	}
+	for _, group := range words.GroupBy(steps, func(step plan.Step) string {
 		action := v.describeAction(step)
 		if isSourceStep(step) {
 			action = words.MaskNodeInMessage(action, sourceID(step))
@@ -302,7 +306,7 @@ func (v planView) shortAction(step plan.Step) string {
 		containers := lists.Map(step.Await.Containers, func(c document.ContainerAt) string { return c.Name })
 		return "wait for " + namesOrCount(slices.Concat(step.Await.Services, containers), "services and containers")
 	}
-	return cmp.Or(dataAction(step), stepActions[step.Kind])
+	return cmp.Or(maintenanceAction(step), dataAction(step), stepActions[step.Kind])
 }
 
 // dataAction returns a few words on what a step does to applications or their data, or "" for any other step.

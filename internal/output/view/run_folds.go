@@ -24,7 +24,7 @@ type foldedSteps struct {
 // folds returns a foldedSteps value for each row of the plan's table that stands for several steps.
 func (v planView) folds() (folds []*foldedSteps) {
 	for _, group := range v.stepGroups() {
-		if len(group) > 1 {
+		if len(group) > 1 && !group[0].Maintains() { // A maintenance finishes one node before it begins the next.
 			numbers := lists.Map(group, func(s plan.Step) int { return s.ID })
 			folds = append(folds, &foldedSteps{stepTitle: v.groupTitle(group).printable(), numbers: numbers})
 		}

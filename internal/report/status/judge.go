@@ -211,7 +211,12 @@ func (j *judge) goals() {
 			j.add(f)
 		}
 	}
-	for _, u := range j.cluster.Drift.KeptLabelDifferences() {
+	for _, u := range j.cluster.Drift.UnfinishedMaintenance() {
+		if cluster.ActiveLock(j.in.State) == nil {
+			j.find(NeedsHand, u.Code, u.Node, u.Reason, u.Remedy)
+		}
+	}
+	for _, u := range slices.Concat(j.cluster.Drift.KeptLabelDifferences(), j.cluster.Drift.EngineDifferences()) {
 		j.find(Note, u.Code, u.Node, u.Reason, u.Remedy)
 	}
 	for _, h := range j.plan.Hazards {

@@ -239,7 +239,9 @@ func (j *judge) describeUnavailableNode(n *state.SwarmNode) (cause, remedy strin
 	if !n.Drained() {
 		cause = "it is waiting for " + name + ", which is paused"
 	}
-	switch {
+	switch current := j.st.NodeInMaintenance(); {
+	case current != nil && current.NodeID == n.ID:
+		return "it waits for " + name + ", which is in maintenance", FinishMaintenanceRemedy
 	case j.Nodes != nil && block.Name == "":
 		return cause, "To make the node active again, on a manager: docker node update --availability active " + n.ID
 	case block.Availability == "active":
@@ -247,6 +249,9 @@ func (j *judge) describeUnavailableNode(n *state.SwarmNode) (cause, remedy strin
 	}
 	return cause, ActivateNodeRemedy(name)
 }
+
+// FinishMaintenanceRemedy is the remedy for a service that waits for a node in maintenance.
+const FinishMaintenanceRemedy = "To finish the maintenance: requeen apply"
 
 // ActivateNodeRemedy returns the remedy for a service that waits for a declared node which is drained or paused.
 func ActivateNodeRemedy(node string) string {

@@ -30,7 +30,7 @@ func newChange[T any](text string, details T, isDeclared bool) Change {
 
 // auxiliaryStepKinds lists the kinds of steps that only wait, or that prepare or clean up after other steps.
 var auxiliaryStepKinds = []document.Kind{document.Await, document.AwaitServices, document.Resume, document.LoadImage,
-	document.Retain, document.CleanUp}
+	document.Retain, document.CleanUp, document.EnterMaintenance, document.CheckMounts}
 
 // isRoutineStep reports whether a step only makes or maintains backups, or supports other steps. Such a step is not a
 // change that needs a review.
@@ -51,7 +51,7 @@ func AppliesConfiguration(p *document.Plan) bool {
 }
 
 func changeOf(s document.Step) Change {
-	isDeclared := s.Schedules() || s.Shapes() && s.Tie == nil && s.Kind != document.Rebalance
+	isDeclared := s.Schedules() || s.Purpose() == document.ForShape && s.Tie == nil && s.Kind != document.Rebalance
 	// Stored approvals have this risk in the ID of every step that removes a label. The plan's impacts show whether a
 	// service is affected.
 	if s.Risk == document.Safe && removesLabel(s) {
@@ -137,6 +137,9 @@ func withoutVolatileFields(s document.Step) document.Step {
 			EverySeconds: d.EverySeconds,
 			Access:       d.Access,
 		}
+	}
+	if work := s.Maintenance; work != nil { // The other fields depend on the order of the nodes, and on where tasks run.
+		s.Maintenance = &document.MaintenanceWork{BootID: work.BootID, EngineVersion: work.EngineVersion}
 	}
 	if s.Objects != nil {
 		objects := *s.Objects

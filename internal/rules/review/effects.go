@@ -26,8 +26,11 @@ type Effects struct {
 	// BackupsAsOf is the time at which the backup to restore was chosen. When the same request is planned again,
 	// backups that were stored later are ignored.
 	BackupsAsOf time.Time `json:"backups_as_of,omitzero"`
-	Changes     []Change  `json:"changes,omitempty"`
-	Impacts     []Impact  `json:"impacts,omitempty"`
+	// Boots maps each node that the plan reboots to its boot ID. When the same request is planned again, a node that has
+	// rebooted since is left alone.
+	Boots   map[string]string `json:"boots,omitempty"`
+	Changes []Change          `json:"changes,omitempty"`
+	Impacts []Impact          `json:"impacts,omitempty"`
 	// Approvals lists the RQ codes of the plan's destructive hazards, each of which needs an approval.
 	Approvals []string `json:"approvals,omitempty"`
 	// Losses holds a clause for each source or service that the plan destroys or gives up.
@@ -58,6 +61,7 @@ func EffectsOf(p *document.Plan) Effects {
 	e := Effects{Backup: firstRestoredBackupID(p), Changes: changesOf(p), Approvals: requiredApprovalCodes(p),
 		Losses: lossesOf(p)}
 	e.Interruptions, e.Deletions = interruptionsOf(p), prunedBackups(p.Steps...)
+	e.Boots = p.Boots()
 	if e.Backup != "" {
 		e.BackupsAsOf = p.PlannedAt
 		if p.Request != nil {

@@ -19,6 +19,8 @@ type Record struct {
 	Homes   []state.DataHome `json:"-"`                // where each service's current data are; stored as a homeTable
 	Pending state.Owed       `json:"pending"`          // the checks, approvals and backups that earlier runs left pending
 	Applied state.Applied    `json:"applied,omitzero"` // the configuration and saved plan that were last applied
+	// Maintenance is the rolling reboot or Docker upgrade that has begun and is not finished.
+	Maintenance state.Maintenance `json:"maintenance,omitzero"`
 }
 
 // Equal reports whether two records have the same stored form.

@@ -30,10 +30,12 @@ func FilterLabels(all map[string]string) (labels map[string]string) {
 func Refresh(st *state.State) {
 	swarm := st.Swarm
 	if swarm == nil {
+		st.Maintenance = maintenanceInCopies(st)
 		return
 	}
 	current := readCurrentRecord(st, swarm.RecordLabels)
 	swarm.Record = current.info
+	st.Maintenance = maintenanceOf(current.Record)
 	if current.info.Status == state.RecordAbsent {
 		return
 	}
@@ -43,6 +45,25 @@ func Refresh(st *state.State) {
 	if current.Pending.Label() != "" {
 		swarm.Owed = &current.Pending
 	}
+}
+
+// maintenanceInCopies returns the maintenance in the newest of the hosts' copies, or nil. A swarm with one or two
+// managers does not answer while one of them restarts.
+func maintenanceInCopies(st *state.State) *state.Maintenance {
+	var newest recordVersion
+	for _, h := range st.Hosts {
+		if s := decodeRecord(h.RecordCopy); cmp.Or(cmp.Compare(s.Epoch, newest.Epoch), cmp.Compare(s.Serial, newest.Serial)) > 0 {
+			newest = s
+		}
+	}
+	return maintenanceOf(newest.Record)
+}
+
+func maintenanceOf(r Record) *state.Maintenance {
+	if r.Maintenance.IsZero() {
+		return nil
+	}
+	return &r.Maintenance
 }
 
 // currentRecord is the best readable version of the state record, with its epoch set to the swarm's current one.

@@ -49,6 +49,7 @@ func (w *World) Ports() ports.Ports {
 		Locker:       w.Locks,
 		Recoverer:    recoverer{Effects: w.Recoveries, restorer: restores},
 		Shaper:       w.Shapes,
+		Maintainer:   w.Maintenance,
 		Scheduler:    w.Schedules,
 		Objects:      w.Restores,
 		Data:         data{Effects: w.Backups, Scaler: w.Scaling},

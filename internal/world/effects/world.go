@@ -23,6 +23,7 @@ import (
 	"github.com/requeen/requeen/internal/world/effects/drill"
 	"github.com/requeen/requeen/internal/world/effects/keyring"
 	"github.com/requeen/requeen/internal/world/effects/locks"
+	"github.com/requeen/requeen/internal/world/effects/maintenance"
 	"github.com/requeen/requeen/internal/world/effects/reach"
 	"github.com/requeen/requeen/internal/world/effects/recovery"
 	"github.com/requeen/requeen/internal/world/effects/restore"
@@ -33,15 +34,16 @@ import (
 
 // World bundles the effects of all subpackages for one run. Their methods may be called concurrently.
 type World struct {
-	Contents   *contents.Reader
-	Locks      *locks.Locker
-	Scaling    *scaling.Scaler
-	Backups    *backup.Effects
-	Recoveries *recovery.Effects
-	Shapes     *shape.Effects
-	Restores   *restore.Effects
-	Schedules  *schedule.Effects
-	Drills     *drill.Effects
+	Contents    *contents.Reader
+	Locks       *locks.Locker
+	Scaling     *scaling.Scaler
+	Backups     *backup.Effects
+	Recoveries  *recovery.Effects
+	Shapes      *shape.Effects
+	Restores    *restore.Effects
+	Schedules   *schedule.Effects
+	Drills      *drill.Effects
+	Maintenance *maintenance.Effects
 }
 
 // New makes a World. Nothing is contacted.
@@ -54,6 +56,7 @@ func New(o reach.Options) *World {
 	w.Backups = &backup.Effects{Reach: r, Keys: keys, Contents: w.Contents, Drills: w.Drills}
 	w.Recoveries = &recovery.Effects{Reach: r, Keys: keys, Contents: w.Contents, Locks: w.Locks, Backups: w.Backups}
 	w.Shapes = &shape.Effects{Reach: r, Keys: keys, Locks: w.Locks, Scaling: w.Scaling, Recoveries: w.Recoveries}
+	w.Maintenance = &maintenance.Effects{Reach: r, Record: w.Shapes, Recoveries: w.Recoveries}
 	w.Restores = &restore.Effects{Reach: r, Contents: w.Contents, Scaling: w.Scaling, Began: time.Now()}
 	return w
 }

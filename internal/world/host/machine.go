@@ -36,6 +36,7 @@ type Machine interface {
 	DataWriter
 	HelperRunner
 	Scheduler
+	Restarter
 	CommandRunner
 }
 

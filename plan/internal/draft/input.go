@@ -57,6 +57,8 @@ type Input struct {
 	Schedules []document.LaterSchedule
 	// Move selects the part of a move to other hosts that the plan covers.
 	Move MoveRequest
+	// Maintenance permits reboots and Docker upgrades. The zero value permits neither.
+	Maintenance MaintenanceRequest
 	// HelperSystems lists the platforms, such as "linux/amd64", for which a requeen binary is available to run on
 	// hosts. A nil list means that one is available for every platform.
 	HelperSystems []string
@@ -78,6 +80,8 @@ type Here struct {
 	// Known reports whether the machine was inspected, which is the case unless the plan is built from a state file.
 	// Only then does the plan warn about problems that could prevent decrypting the backups.
 	Known bool
+	// BootID and MachineID identify the machine, so that no plan reboots it.
+	BootID, MachineID string
 	// CannotSign maps the name of each repository with a verify_key to the reason why its private key is unusable.
 	CannotSign map[string]string
 	// IdentityOn maps a repository's name to the declared node on whose machine its identity file is stored.
@@ -114,6 +118,17 @@ type MoveRequest struct {
 	// Stage plans one part of the move that Record describes.
 	Stage  document.MoveStage
 	Record *state.Move
+}
+
+// MaintenanceRequest permits reboots and Docker upgrades in a plan, and selects the nodes to reboot.
+type MaintenanceRequest struct {
+	// IsAllowed lets the plan upgrade Docker, reboot nodes and continue an unfinished maintenance. A plan that recovers
+	// or restores anything does none of that.
+	IsAllowed bool
+	Reboot    document.RebootMode
+	// ReviewedBoots holds the result of Plan.Boots for an earlier plan of the same request. A node that has rebooted
+	// since then is not rebooted again.
+	ReviewedBoots map[string]string
 }
 
 // LoginLack describes a login or a mount that a new host needs to reach a repository, but will not have.

@@ -22,10 +22,11 @@ import (
 )
 
 // AddForecast simulates the plan's steps, and records in the plan what they do to each service and container. It does
-// nothing for a stage of a move, or for a recovery that creates a new cluster, which makes its own forecast.
+// nothing for a stage of a move, a maintenance, or a recovery that creates a new cluster. Those make their own.
 func (p *Planner) AddForecast() {
 	isStage := p.Plan.Move != nil && p.Plan.Move.Stage != ""
-	if isStage || p.Plan.Recovery.MakesCluster() || len(p.Plan.Steps) == 0 && !p.hasComparedShape {
+	hasOwnForecast := p.Plan.Recovery.MakesCluster() || slices.ContainsFunc(p.Plan.Steps, document.Step.Maintains)
+	if isStage || hasOwnForecast || len(p.Plan.Steps) == 0 && !p.hasComparedShape {
 		return
 	}
 	p.ForecastWorld = forecast.NewObservedWorld(p.Cluster).SimulateSteps(p.Plan.Steps)
@@ -168,6 +169,9 @@ func (p *Planner) reportServiceStaysDown(r forecast.Result) {
 			r.NodeWithAllData.Name, p.Cluster.Membership.NodeArgument(&r.NodeWithAllData.SwarmNode))
 		if r.NodeWithAllData.Declared != nil {
 			u.Remedy = health.ActivateNodeRemedy(r.NodeWithAllData.Name)
+		}
+		if current := p.Cluster.Observed.NodeInMaintenance(); current != nil && current.NodeID == r.NodeWithAllData.ID {
+			u.Remedy = health.FinishMaintenanceRemedy
 		}
 	}
 	u.Remedy = cmp.Or(u.Remedy, diag.Remedy(diag.ServiceWaits))

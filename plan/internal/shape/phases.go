@@ -246,7 +246,7 @@ func (p *Planner) Summary() string {
 		names, seen = nil, map[string]bool{}
 	}
 	for _, s := range p.Plan.Steps {
-		if !s.Shapes() || s.Kind.Judges() || s.Kind == document.UpdateNode && s.Entry == "" {
+		if s.Purpose() != document.ForShape || s.Kind.Judges() || s.Kind == document.UpdateNode && s.Entry == "" {
 			continue
 		}
 		name := s.Where()

@@ -145,6 +145,9 @@ func forcedExitMessage(p *plan.Plan) string {
 	case p.Move.IsCutOver():
 		return "\nStopped immediately. The applications may be down. To continue: requeen apply -cut-over. " +
 			"To return to the old nodes: requeen abandon"
+	case p.Maintains():
+		return "\nStopped immediately. A reboot or an installation that has started continues, and its node stays " +
+			"drained. To continue: requeen apply"
 	case p.Recovery != nil && p.Recovery.Rung != plan.RungStart:
 		return "\nStopped immediately. Until this recovery is complete, Docker may not start on its hosts, " +
 			"even after a reboot. To see which hosts: requeen status. To continue: requeen apply"

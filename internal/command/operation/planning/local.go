@@ -21,6 +21,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+const (
+	machineIDFile = "/etc/machine-id"
+	bootIDFile    = "/proc/sys/kernel/random/boot_id"
+)
+
 // LocalFacts returns which keys, variables and access this machine has. A plan from an observation file needs no secrets
 // and is the same on every machine, so there the result is empty.
 func (p *Planner) LocalFacts(st *state.State) plan.Here {
@@ -30,6 +35,7 @@ func (p *Planner) LocalFacts(st *state.State) plan.Here {
 	cfg := p.Workspace.Config()
 	here := plan.Here{Known: true, Unset: unsetVariables(cfg), CannotDecrypt: map[string]string{},
 		CannotSign: map[string]string{}, IdentityOn: map[string]string{}, OpensNone: map[string][]string{}}
+	here.BootID, here.MachineID = readTrimmed(bootIDFile), readTrimmed(machineIDFile)
 	if p.newHostAccess != nil {
 		here.LoginLacks, here.CannotStore = p.newHostAccess.missingLogins, p.newHostAccess.unwritable
 	}
@@ -130,8 +136,8 @@ func unsetVariables(cfg *schema.Config) []string {
 
 // LocalNode returns the name of the declared node that is this machine, or "".
 func LocalNode(cfg *schema.Config, st *state.State) string {
-	machineID := readTrimmed("/etc/machine-id")
-	bootID := readTrimmed("/proc/sys/kernel/random/boot_id") // clones of an image may share a machine ID
+	machineID := readTrimmed(machineIDFile)
+	bootID := readTrimmed(bootIDFile) // clones of an image may share a machine ID
 	isThisMachine := func(h *state.Host) bool {
 		return h != nil && machineID != "" && h.MachineID == machineID && h.BootID == bootID
 	}

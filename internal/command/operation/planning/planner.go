@@ -136,7 +136,7 @@ func (b *builder) plan(ctx context.Context) (*plan.Plan, error) {
 	recorded := b.ws.Recorded()
 	switch {
 	case b.ws.AsOf != "" && (b.request.excludesRestore() || recorded != nil):
-		return nil, workspace.AsOfError("-as-of can't be used with -backup, -create, -cut-over, -target or -state",
+		return nil, workspace.AsOfError("-as-of can't be used with -backup, -create, -cut-over, -reboot, -target or -state",
 			"leave out -as-of")
 	case recorded != nil:
 		return b.planRecorded(recorded)
@@ -316,7 +316,7 @@ func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
 		Backup: r.Backup, Create: r.Create, Targets: r.Targets, Move: r.Move,
 		Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.filePaths(), SkipBackup: r.SkipBackup,
 		Made: r.JustBackedUp, Quick: r.Quick, First: r.IsAuxiliary, AfterRestore: r.AfterRestore,
-		Prune: r.Prune, Schedules: r.Schedules,
+		Prune: r.Prune, Schedules: r.Schedules, Maintenance: b.maintenanceRequest(),
 	}
 	in.Move.Ahead, in.Move.CutOver = true, r.CutOver
 	in.HelperSystems, in.HelperLacks = FindHelpers(st)
@@ -328,6 +328,7 @@ func (b *builder) build(st *state.State, now time.Time) (*plan.Plan, error) {
 		p.Unmet = slices.DeleteFunc(p.Unmet, plan.Unmet.IsUnusableRecord)
 	}
 	b.addRequest(p, st)
+	in.Maintenance = plan.MaintenanceRequest{} // the following checks plan recoveries
 	if isFinal := p.Opens == nil; isFinal {
 		advice.CheckPlan(in, p)
 	}

@@ -49,9 +49,11 @@ func (b *builder) planWithoutDecrypting(ctx context.Context) (*plan.Plan, error)
 	return b.build(st, b.ws.Now())
 }
 
-// WithBackupOf returns the request for a plan that restores from the same backups as a reviewed one.
+// WithBackupOf returns the request for a plan that restores from the same backups as a reviewed one, and that
+// reboots no node that has rebooted since.
 func (r Request) WithBackupOf(reviewed review.Effects) Request {
 	r.backupsAsOf, r.reviewedBackup = reviewed.BackupsAsOf, reviewed.Backup
+	r.ReviewedBoots = reviewed.Boots
 	if _, isTime := state.ParseBackupTime(r.Restore, time.Time{}); isTime && reviewed.Backup != "" {
 		r.Restore = reviewed.Backup // a value such as 12h names another backup by now
 	}
@@ -84,7 +86,8 @@ func (b *builder) addRequest(p *plan.Plan, st *state.State) {
 	p.Request = &document.Request{Backup: r.Backup, Create: r.Create, CutOver: r.CutOver, SkipBackup: r.SkipBackup,
 		NoLock: b.noLock, Restore: r.Restore, Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files,
 		IsBackupUnopened: p.Recovery != nil && r.Restore != "" && !hasDecryptedBackup(st),
-		Accepted:         b.basis.Approvals.AcceptedData, BackupsAsOf: r.backupsAsOf}
+		Accepted:         b.basis.Approvals.AcceptedData, BackupsAsOf: r.backupsAsOf, Reboot: r.Reboot,
+		EndedBoots: r.endedBoots(st)}
 	if st.Swarm == nil {
 		return
 	}
@@ -129,7 +132,8 @@ func requestOf(p *plan.Plan) Request {
 		return Request{Targets: p.Targets}
 	}
 	return Request{Backup: r.Backup, Create: r.Create, CutOver: r.CutOver, SkipBackup: r.SkipBackup, Restore: r.Restore,
-		Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files, Targets: p.Targets}
+		Onto: r.Onto, Only: r.Only, Exclude: r.Exclude, Files: r.Files, Targets: p.Targets,
+		Reboot: r.Reboot, ReviewedBoots: p.Boots()}
 }
 
 // RemainingRequest returns what is left of an interrupted run's request. The hosts and the swarm record what is left of a

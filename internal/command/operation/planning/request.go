@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/world/observe"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -34,6 +35,8 @@ type Request struct {
 	Files []string
 	// CutOver asks for the cut-over of the declared move, and nothing else.
 	CutOver bool
+	// Reboot asks for a rolling reboot.
+	Reboot document.RebootMode
 
 	// Commands set the following fields, for which there are no flags.
 
@@ -43,6 +46,8 @@ type Request struct {
 	Quick []string
 	// JustBackedUp lists the backup blocks that an interrupted run of the same request has just backed up.
 	JustBackedUp []string
+	// ReviewedBoots holds the boots that an earlier plan of the same request ends. No node is rebooted a second time.
+	ReviewedBoots map[string]string
 	// IsAuxiliary marks a backup that precedes or follows the steps of another plan.
 	IsAuxiliary bool
 	// AfterRestore is set for the backup that follows a restore.
@@ -69,7 +74,7 @@ func (r Request) IsSet() bool {
 
 // excludesRestore reports whether the request has a flag that can't be combined with a restore.
 func (r Request) excludesRestore() bool {
-	return r.Backup || r.Create || r.CutOver || len(r.Targets) > 0
+	return r.Backup || r.Create || r.CutOver || r.Reboot != "" || len(r.Targets) > 0
 }
 
 // WithoutRestore returns the request without the flags that ask for a restore. It keeps Exclude, which also applies to
@@ -92,7 +97,7 @@ func (r Request) observeOptions(cfg *schema.Config) observe.Options {
 	return observe.Options{
 		Containers: isRestore,
 		Links:      isRestore || r.Move.Stage != "",
-		Storage:    isRestore || len(cfg.Backups) > 0,
+		Storage:    isRestore || len(cfg.Backups) > 0 || r.Reboot != "" || cfg.Cluster.Maintenance.Install != "",
 		SizeTime:   sizeTimeout,
 		Paths:      r.renamedPaths(),
 	}
@@ -104,6 +109,9 @@ func (r Request) Check(noLock bool) error {
 		return err
 	}
 	if err := cmp.Or(r.checkFiles(), r.checkRenames(), r.checkPartNames(), r.checkPartCombination()); err != nil {
+		return err
+	}
+	if err := r.checkReboot(noLock); err != nil {
 		return err
 	}
 	isRestore, hasTargets := r.Restore != "", len(r.Targets) > 0
@@ -129,7 +137,7 @@ func (r Request) Check(noLock bool) error {
 		row, _ := diag.Lookup(diag.RecoveryTargeted)
 		return diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: "-restore and -target can't be used together",
 			Detail: row.Meaning, Remedy: "remove one of them"}
-	case r.Backup && hasTargets && !r.targetsBackup():
+	case r.Backup && hasTargets && !r.targetsBackup() && r.Reboot == "":
 		return flagError("-backup needs a backup in -target",
 			"With -target, requeen makes only the targeted backups, and no backup is targeted.",
 			"add -target=backup.NAME, or remove -target")

@@ -33,6 +33,8 @@ type Resumed struct {
 	IsRestoreDone bool
 	// BackedUp lists the backup blocks that the command asks for, and that a finished run has just backed up.
 	BackedUp []string
+	// Boots holds the boots that a finished run has ended.
+	Boots map[string]string
 	// Closed is an interrupted run that was closed as stale, and whose approval may cover the command's next plan. It is
 	// nil if there is none.
 	Closed *workspace.InterruptedRun
@@ -44,6 +46,9 @@ func (r Resumed) Remaining(request planning.Request) planning.Request {
 		request = request.WithoutRestore()
 	}
 	request.JustBackedUp = slices.Concat(request.JustBackedUp, r.BackedUp)
+	if r.Boots != nil {
+		request.ReviewedBoots = r.Boots
+	}
 	return request
 }
 
@@ -159,6 +164,11 @@ func (s *resumption) resumeOne(ctx context.Context, run workspace.InterruptedRun
 	switch ws := s.Workspace; {
 	case s.options.Wish().LeavesOut(run.ForComparison()):
 		ws.Sayf("The interrupted run does not continue, because -exclude leaves out what it restores: %s\n", run.Plan.Summary)
+		return s.close(ctx, run)
+	case run.Plan.Maintains() && s.options.IsUnattended:
+		return nil
+	case run.Plan.Maintains() && s.options.Request.CancelsReboots() && !run.Running:
+		ws.Sayf("The interrupted run does not continue, because you cancel its reboots: %s\n", run.Plan.Summary)
 		return s.close(ctx, run)
 	case isDumpOutdated(ws.Config(), s.options, run):
 		ws.Sayf("The interrupted run does not continue, because its database block or your request has changed: %s\n",
@@ -307,6 +317,9 @@ func (s *resumption) finish(ctx context.Context, run workspace.InterruptedRun) (
 func (s *resumption) noteFinished(run workspace.InterruptedRun, began time.Time) {
 	wish, result := s.options.Wish(), &s.result
 	result.HasFinishedRun = true
+	if boots := run.Plan.Boots(); boots != nil {
+		result.Boots = boots
+	}
 	result.HasFinishedRecovery = result.HasFinishedRecovery || run.Plan.Recovery != nil
 	result.IsRestoreDone = result.IsRestoreDone || wish.RestoredBy(run.ForComparison(), began)
 	result.BackedUp = slices.Concat(result.BackedUp, wish.BackedUpBy(run.ForComparison(), result.NewBackups().Made, began))

@@ -40,6 +40,7 @@ func (room *Effects) shell(ctx context.Context, op ports.Operation, command stri
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = 2 * time.Second
 	cmd.Env = append(os.Environ(), "RQ_CLUSTER="+op.Cluster, "RQ_RECOVERY="+op.ID, "RQ_MANAGER="+op.Node, "RQ_MANAGER_ADDRESS="+room.Reach.Nodes[op.Node].Address)
+	cmd.Env = append(cmd.Env, "RQ_NODE="+op.Node, "RQ_NODE_ADDRESS="+room.Reach.Nodes[op.Node].Address)
 	if stdin != nil {
 		cmd.Stdin = bytes.NewReader(stdin)
 	}

@@ -30,6 +30,7 @@ for t in systemctl systemd-run tar cp base64 sha256sum du df stat timeout readli
 	command -v $t >/dev/null 2>&1 || say missing $t
 done
 command -v docker >/dev/null 2>&1 || say no_client 1
+[ ! -e /run/reboot-required ] || say reboot_required 1
 
 take() { # PROPERTY: sets value, and takes its line out of what systemd has shown
 	value=

@@ -165,6 +165,20 @@ var (
 	SandboxInit = Join("drill_apart", "sandbox_init")
 )
 
+// Scripts that reboot a host or install Docker on it.
+var (
+	// Reboot starts a reboot, unless the host has another boot ID by now.
+	Reboot = RecoveryPrelude + Join("restart", "reboot")
+	// BeginInstall starts the transient systemd unit of an installation.
+	BeginInstall = RecoveryPrelude + Join("restart", "install")
+	// InstallUnit is the script of that unit. It runs the configured command, and restarts the engine.
+	InstallUnit = Join("install_unit")
+	// FinishRestart starts the containers and units that a reboot or an installation has stopped.
+	FinishRestart = RecoveryPrelude + Join("restart", "restart_finish")
+	// PrintRestartStatus prints the host's boot ID, and how far its last installation has come.
+	PrintRestartStatus = GuardPrelude + Join("restart_status")
+)
+
 // Scripts that write the records which later plans read.
 var (
 	// WriteAppliedProtection replaces the host's record of the backup settings that were last applied.

@@ -1,0 +1,49 @@
+package planning
+
+import (
+	"maps"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// checkReboot returns an error for flags that can't be combined with -reboot.
+func (r Request) checkReboot(noLock bool) error {
+	if r.Reboot == "" || !(r.Restore != "" || r.Create || r.CutOver || noLock) {
+		return nil
+	}
+	return flagError("-reboot can't be used with -restore, -create, -cut-over or -lock=false",
+		"A rolling reboot needs a running swarm, and its lock.", "remove those flags, or remove -reboot")
+}
+
+// mayMaintain reports whether the request is one that may reboot nodes or upgrade Docker.
+func (r Request) mayMaintain() bool {
+	isBackupWork := r.IsAuxiliary || r.Prune || len(r.Quick)+len(r.Schedules) > 0
+	return !isBackupWork && r.Restore == "" && !r.CutOver && r.Move.Stage == ""
+}
+
+// maintenanceRequest permits reboots and upgrades only in the plan that a person has asked for.
+func (b *builder) maintenanceRequest() plan.MaintenanceRequest {
+	r := b.request
+	isOwnPlan := b.ws.BackupBlock == "" && !b.ws.IsDerived() && b.ws.AsOf == ""
+	return plan.MaintenanceRequest{IsAllowed: isOwnPlan && r.mayMaintain(), Reboot: r.Reboot, ReviewedBoots: r.ReviewedBoots}
+}
+
+// CancelsReboots reports whether the request is to drop the reboots that an unfinished maintenance has not done yet.
+func (r Request) CancelsReboots() bool { return r.Reboot == document.RebootCancel }
+
+// endedBoots returns the boots that an unfinished maintenance, or an earlier plan of the request, has already ended.
+func (r Request) endedBoots(st *state.State) map[string]string {
+	ended := map[string]string{}
+	maps.Copy(ended, r.ReviewedBoots)
+	maps.Copy(ended, st.UnfinishedMaintenance().Boots)
+	maps.DeleteFunc(ended, func(node, bootID string) bool {
+		h := st.Host(node)
+		return h == nil || !h.HasRebootedSince(bootID)
+	})
+	if len(ended) == 0 {
+		return nil
+	}
+	return ended
+}

@@ -1,0 +1,5 @@
+# Starts the containers and units that were up before a reboot or an installation, and removes what those have left.
+! running "$install_unit" || refuse 103 "an installation is running on this host"
+release_along
+bring_along
+rm -rf "$maintenance"

@@ -1,0 +1,233 @@
+package maintenance
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/base/words"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/rules/health"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// CanBegin reports whether there is work, and whether a maintenance can replace the draft, which must be the finished
+// ordinary plan. If something is in the way, it adds the reasons to that plan.
+func (p *Planner) CanBegin() bool {
+	if !p.In.Maintenance.IsAllowed {
+		return false
+	}
+	if len(p.nodes) == 0 && !p.cancelsReboots() {
+		p.reportLeftOut()
+		return false
+	}
+	if p.isRepair() && p.isOnlyDrift() { // A recovery does not fail for a different version.
+		p.warnOfOtherEngines()
+		return false
+	}
+	if p.DeferToActiveRun(p.goal()) {
+		return false
+	}
+	refusals := p.refusals()
+	for _, u := range refusals {
+		p.AddUnmetGoal(u)
+	}
+	return len(refusals) == 0
+}
+
+// reportLeftOut reports the work that no step of the maintenance does.
+func (p *Planner) reportLeftOut() {
+	if p.declared.Install == "" {
+		p.warnOfOtherEngines()
+	}
+	if p.ownHost == "" {
+		return
+	}
+	request := "apply -target=" + p.ownHost
+	if p.In.Maintenance.Reboot != "" {
+		request = "apply -reboot -target=" + p.ownHost
+	}
+	p.AddUnmetGoal(cluster.Unmet{
+		Code:   diag.MaintenanceRefused,
+		About:  cluster.Goal{Value: "restart " + p.ownHost},
+		Node:   p.ownHost,
+		Reason: fmt.Sprintf("requeen itself runs on %s, so it could not bring that node back.", p.ownHost),
+		Remedy: "Use a machine that is no node of the swarm, or another node, and there run: requeen " + request,
+	})
+}
+
+func (p *Planner) warnOfOtherEngines() {
+	if p.HasTargets() {
+		return
+	}
+	for _, u := range p.Cluster.Drift.EngineDifferences() {
+		p.Plan.Hazards = append(p.Plan.Hazards, document.Hazard{Code: u.Code, Text: u.Reason, Remedy: u.Remedy})
+	}
+}
+
+// isOnlyDrift reports whether the declared Docker version is the only reason for the maintenance.
+func (p *Planner) isOnlyDrift() bool {
+	return p.In.Maintenance.Reboot == "" && p.Cluster.Observed.UnfinishedMaintenance().IsZero()
+}
+
+// isRepair reports whether the ordinary plan recovers the swarm, restores data or brings hosts into the swarm.
+func (p *Planner) isRepair() bool {
+	repairs := func(s document.Step) bool { return s.RestoresData() || s.BringsBack() || s.Kind == document.Join }
+	isRecovery := p.Plan.Recovery != nil || p.In.HasRecovered || !p.Cluster.Quorum.IsSwarmUsable()
+	return isRecovery || slices.ContainsFunc(p.Plan.Steps, repairs)
+}
+
+// hasOtherChanges reports whether the ordinary plan has steps that must come first. Starting the node whose maintenance
+// has begun is part of that maintenance.
+func (p *Planner) hasOtherChanges() bool {
+	begun := p.Cluster.Observed.NodeInMaintenance()
+	return p.Plan.Recovery != nil || slices.ContainsFunc(p.Plan.Steps, func(s document.Step) bool {
+		startsBegunNode := s.BringsBack() && begun != nil && s.Node == begun.Name && len(s.SetAside) == 0
+		return s.RestoresData() || s.BringsObjects() || s.Shapes() && !startsBegunNode
+	})
+}
+
+func (p *Planner) goal() cluster.Goal {
+	names := words.Some(lists.Map(p.nodes, func(n *node) string { return n.name }))
+	switch {
+	case !p.NeedsBackup():
+		return cluster.Goal{Value: "finish the maintenance"}
+	case slices.ContainsFunc(p.nodes, func(n *node) bool { return n.installs }):
+		return cluster.Goal{Value: "install Docker " + p.declared.EngineVersion + " on " + names}
+	}
+	return cluster.Goal{Value: "reboot " + names}
+}
+
+func (p *Planner) refusal(reason, remedy string) cluster.Unmet {
+	return cluster.Unmet{Code: diag.MaintenanceRefused, About: p.goal(), Reason: reason, Remedy: remedy}
+}
+
+// repeatCommand returns the command that repeats the request.
+func (p *Planner) repeatCommand() string {
+	command := "requeen apply"
+	switch mode := p.In.Maintenance.Reboot; mode {
+	case document.RebootAll:
+		command += " -reboot"
+	case document.RebootRequired, document.RebootCancel:
+		command += " -reboot=" + string(mode)
+	}
+	for _, target := range p.Plan.Targets {
+		command += " -target=" + words.Argument(target)
+	}
+	return command
+}
+
+// refusals returns the reasons why no node may be taken down now.
+func (p *Planner) refusals() []cluster.Unmet {
+	if reason, remedy := p.findPlanObstacle(); reason != "" {
+		return []cluster.Unmet{p.refusal(reason, remedy)}
+	}
+	var list []cluster.Unmet
+	for _, n := range p.nodes {
+		if reason, remedy := p.findNodeObstacle(n); reason != "" {
+			u := p.refusal(reason, remedy)
+			u.Node = n.name
+			list = append(list, u)
+		}
+	}
+	if len(list) > 0 {
+		return list
+	}
+	if reason := p.findHealthProblem(); reason != "" {
+		return []cluster.Unmet{p.refusal("A maintenance needs a healthy swarm. "+reason, "To see what to do: requeen status")}
+	}
+	p.forecast()
+	for _, n := range p.nodes {
+		list = append(list, n.refusals...)
+	}
+	return list
+}
+
+func (p *Planner) findPlanObstacle() (reason, remedy string) {
+	begun := p.Cluster.Observed.NodeInMaintenance()
+	switch {
+	case p.hasOtherChanges():
+		return "The plan's other changes come first.", "Apply this plan, and then run: " + p.repeatCommand()
+	case !p.Cluster.Quorum.IsSwarmUsable():
+		return "A maintenance needs a swarm that has a leader.", "Bring the swarm back, and then run: " + p.repeatCommand()
+	case p.In.NoLock:
+		return "Without the lock (-lock=false), two runs could restart two managers at once.", diag.Remedy(diag.LockNeeded)
+	case p.IsAnotherRunActive():
+		return "Another run is active on " + words.List(p.BusyNodes) + ".", diag.Remedy(diag.RunInProgress)
+	case slices.ContainsFunc(p.Plan.Unmet, func(u cluster.Unmet) bool { return u.Fails }):
+		return "Another goal of this plan fails.", "Resolve that first, and then run: " + p.repeatCommand()
+	case begun != nil && !p.WantsNode(begun.Name):
+		return "The maintenance of " + begun.Name + " is not finished.", "To finish it: requeen apply"
+	}
+	return "", ""
+}
+
+func (p *Planner) findNodeObstacle(n *node) (reason, remedy string) {
+	const leaveOut = " To leave it out, name the other nodes with -target."
+	switch {
+	case n.Host.Looked != state.Present && n.begun != nil:
+		return n.name + " is in maintenance, and can't be reached. It may still be booting.",
+			"Check the host's console. If the host is gone for good, replace the node. Once it answers: requeen apply"
+	case n.Declared.Connection.None:
+		return n.name + " has no connection.", "Give it one." + leaveOut
+	case n.Host.Looked != state.Present:
+		return n.name + " can't be reached.", "Check that SSH reaches it." + leaveOut
+	case n.Entry == nil || n.Doubt != nil:
+		return n.name + " is not known to be in the swarm.", "Let it join first." + leaveOut
+	case !n.restarts():
+		return "", ""
+	case !n.Fenceable():
+		return "No systemd unit is known that runs Docker on " + n.name + ".", "Set engine { service } for that node."
+	case n.Host.HasLiveRestore():
+		return n.name + " has live-restore turned on, with which Docker does not start in a swarm.",
+			diag.Remedy(diag.LiveRestore)
+	case p.needsUnlock(n) && !p.keepsUnlockKey():
+		return "The swarm is auto-locked, and no other manager could provide the unlock key while " + n.name +
+				" restarts. If requeen were interrupted then, the key would be lost.",
+			"Set cluster.unlock_key. To get the key, on a manager: docker swarm unlock-key -q"
+	}
+	return "", ""
+}
+
+// keepsUnlockKey reports whether the unlock key is known, and stays available while one manager is down.
+func (p *Planner) keepsUnlockKey() bool {
+	cfg := p.Cluster.Declared
+	keepsQuorum := len(p.Cluster.Quorum.Voters) > 2
+	isEscrowed := slices.ContainsFunc(cfg.Backups, func(b schema.Backup) bool { return b.KeyEscrow })
+	return cfg.Cluster.UnlockKey.Known() || p.Cluster.Observed.Swarm.UnlockKeyKnown && (keepsQuorum || isEscrowed)
+}
+
+// findHealthProblem returns a sentence on why the swarm is not healthy enough, or "". Nothing keeps a node that has
+// already restarted from coming back.
+func (p *Planner) findHealthProblem() string {
+	if !slices.ContainsFunc(p.nodes, (*node).restarts) {
+		return ""
+	}
+	begun := p.Cluster.Observed.NodeInMaintenance()
+	for _, entry := range p.Cluster.Observed.Swarm.Nodes {
+		name, declared := entry.Hostname, p.Cluster.Membership.NodeByEntryID(entry.ID)
+		if declared != nil {
+			name = declared.Declared.Name
+		}
+		counts := entry.Votes() || declared != nil && p.WantsNode(name)
+		if counts && entry.Ails() && (begun == nil || begun.NodeID != entry.ID) {
+			return name + " is not ready."
+		}
+	}
+	for _, f := range health.Failing(p.HealthFindings()) {
+		isAwaited := begun != nil && slices.Contains(slices.Concat(begun.Services, begun.Containers), f.Name)
+		if !isAwaited || f.Blame() == health.Data {
+			return f.Subject() + " " + f.Text()
+		}
+	}
+	return ""
+}
+
+// ReportMissingBackup reports that the maintenance can't begin, because its first backup can't be made.
+func (p *Planner) ReportMissingBackup() {
+	p.AddUnmetGoal(p.refusal("A maintenance starts with a backup, which this plan can't make in full.",
+		"Resolve that first, and then run: "+p.repeatCommand()))
+}

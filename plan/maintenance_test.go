@@ -1,0 +1,117 @@
+package plan_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/base/diag"
+	"github.com/requeen/requeen/internal/base/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/plantest"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// maintenanceInput returns a golden case in which all nodes run Docker 26.1.5, and a maintenance is allowed.
+func maintenanceInput(t *testing.T, name string) plan.Input {
+	t.Helper()
+	in := plantest.CaseInput(t, name)
+	for i := range in.State.Hosts {
+		h := &in.State.Hosts[i]
+		h.BootID, h.Engine.Version = "boot-of-"+h.Name, "26.1.5+dfsg1"
+	}
+	for i := range in.State.Swarm.Nodes {
+		in.State.Swarm.Nodes[i].EngineVersion = "26.1.5+dfsg1"
+	}
+	in.Maintenance.IsAllowed = true
+	return in
+}
+
+func nodesOfSteps(p *plan.Plan, kind plan.Kind) string {
+	steps := lists.Filter(p.Steps, func(s plan.Step) bool { return s.Kind == kind })
+	return strings.Join(lists.Map(steps, func(s plan.Step) string { return s.Node }), " ")
+}
+
+func TestMaintenanceSelectsNodes(t *testing.T) {
+	rebootAll := func(in *plan.Input) { in.Maintenance.Reboot = document.RebootAll }
+	declare := func(version, install string) func(*plan.Input) {
+		return func(in *plan.Input) {
+			in.Config.Cluster.Maintenance = schema.Maintenance{EngineVersion: version, Install: install}
+		}
+	}
+	recordBoots := func(in *plan.Input) {
+		in.State.Maintenance = &state.Maintenance{Boots: map[string]string{"m2": "earlier", "m3": "boot-of-m3"}}
+	}
+	type edits = []func(*plan.Input)
+	tests := map[string]struct {
+		edits                   edits
+		reboots, installs, code string
+	}{
+		"followers, leader, workers": {edits: edits{rebootAll}, reboots: "m2 m3 m1 w1"},
+		"target":                     {edits: edits{rebootAll, func(in *plan.Input) { in.Targets = []string{"w1"} }}, reboots: "w1"},
+		"required": {reboots: "m3", edits: edits{func(in *plan.Input) {
+			in.Maintenance.Reboot, in.State.Host("m3").IsRebootRequired = document.RebootRequired, true
+		}}},
+		"own host": {edits: edits{rebootAll, func(in *plan.Input) { in.Here.BootID = "boot-of-m3" }},
+			reboots: "m2 m1 w1", code: diag.MaintenanceRefused},
+		"rebooted since the review": {reboots: "m3 m1 w1", edits: edits{rebootAll, func(in *plan.Input) {
+			in.Maintenance.ReviewedBoots = map[string]string{"m2": "earlier"}
+		}}},
+		"continued": {edits: edits{recordBoots}, reboots: "m3"},
+		"cancelled": {edits: edits{recordBoots, func(in *plan.Input) { in.Maintenance.Reboot = document.RebootCancel }}},
+		"a manager is lost": {code: diag.MaintenanceRefused, edits: edits{rebootAll, func(in *plan.Input) {
+			in.Targets = []string{"m2"}
+			plantest.Lose(in.State, "m3")
+		}}},
+		"upgrade":         {edits: edits{declare("28.5.2", "true")}, installs: "m2 m3 m1 w1"},
+		"same version":    {edits: edits{declare("26.1.5", "true")}},
+		"downgrade":       {edits: edits{declare("25.0.5", "true")}, installs: "m2 m3 m1 w1", code: diag.EngineDowngrade},
+		"split overlays":  {edits: edits{declare("29.1.0", "true")}, installs: "m2 m3 m1 w1", code: diag.OverlayVersions},
+		"without install": {edits: edits{declare("28.5.2", "")}, code: diag.EngineVersionDiffers},
+		"scheduled run":   {edits: edits{declare("28.5.2", "true"), func(in *plan.Input) { in.Maintenance.IsAllowed = false }}},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			in := maintenanceInput(t, "fresh")
+			for _, edit := range test.edits {
+				edit(&in)
+			}
+			p := plantest.PlanOf(t, in)
+			if nodesOfSteps(p, plan.Reboot) != test.reboots || nodesOfSteps(p, plan.Install) != test.installs {
+				t.Errorf("steps: %s; unmet: %+v", plantest.StepsOf(p), p.Unmet)
+			}
+			hasCode := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == test.code })
+			if test.code == "" && len(p.Unmet) > 0 || test.code != "" && !hasCode && plantest.UnmetWith(p, test.code) == nil {
+				t.Errorf("want the code %q; hazards: %+v; unmet: %+v", test.code, p.Hazards, p.Unmet)
+			}
+			if startsAnew := p.Maintains() && in.State.Maintenance == nil; startsAnew != (nodesOfSteps(p, plan.Verify) != "") {
+				t.Errorf("only a new maintenance starts with a backup: %s", plantest.StepsOf(p))
+			}
+		})
+	}
+}
+
+func TestMaintenanceUnlocksManagers(t *testing.T) {
+	in := maintenanceInput(t, "autolocked")
+	in.Maintenance.Reboot = document.RebootAll
+	p := plantest.PlanOf(t, in)
+	p.Steps = lists.Filter(p.Steps, plan.Step.Maintains)
+	if nodesOfSteps(p, plan.Unlock) != "m2 m3 m1" {
+		t.Errorf("steps: %s; unmet: %+v", plantest.StepsOf(p), p.Unmet)
+	}
+}
+
+func TestJoinWarnsOfSplitOverlays(t *testing.T) {
+	for version, warns := range map[string]bool{"28.2.2": true, "28.5.2": false} {
+		in := maintenanceInput(t, "fresh")
+		plantest.OutOfSwarm(in.State, "w1")
+		plantest.Unlisted(in.State, "w1")
+		in.State.Host("w1").Engine.Version = version
+		p := plantest.PlanOf(t, in)
+		if nodesOfSteps(p, plan.Join) != "w1" || slices.Contains(plantest.CodesOf(p), diag.OverlayVersions) != warns {
+			t.Errorf("%s: steps: %s; codes: %v", version, plantest.StepsOf(p), plantest.CodesOf(p))
+		}
+	}
+}
