@@ -44,6 +44,7 @@ func (r *Run) check() {
 			r.report(FalseSuccess, s, "down", "apply and status succeed, and do not say that "+s.name+" is down")
 		}
 	}
+	r.checkMaintenanceHasEnded()
 	if r.saved != nil && len(r.harms) > 0 {
 		r.saved.isFromBeforeRepair = true
 	}
@@ -56,6 +57,7 @@ func (r *Run) check() {
 // repairEnvironment ends the faults that no command of requeen can end.
 func (r *Run) repairEnvironment() {
 	r.fault = Fault{}
+	r.endMishaps()
 	if r.isStorageDown {
 		r.isStorageDown = false
 		r.backend.SetStorageDown(false)

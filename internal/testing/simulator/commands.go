@@ -47,6 +47,7 @@ func (r *Run) requeen(fault Fault, args ...string) Result {
 		r.unfinished = append(r.unfinished, r.printedPlans()...)
 	}
 	r.checkExitStatus(args)
+	r.checkRestarts()
 	r.checkLocksAreReleased(fault)
 	r.checkNoSurprise(tasks, copies)
 	r.checkDeletionAdvice()

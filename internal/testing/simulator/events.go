@@ -70,15 +70,16 @@ func (r *Run) resolve(e event, words []string) (args arguments, err error) {
 	return args, nil
 }
 
-var events = slices.Concat(serviceEvents, hostEvents, commandEvents, undoEvents, joinEvents, secretEvents, lossEvents, editEvents, []event{
-	{usage: "wait 6m|2h", weight: 2, run: func(r *Run, a arguments) {
-		d, _ := time.ParseDuration(a.words[0]) // one of the choices
-		r.backend.Wait(d)
-	}, requires: func(r *Run, a arguments) bool { // hours of restarts take seconds to simulate
-		return a.words[0] == "6m" || len(r.harms) == 0
-	}},
-	{usage: "expect exit|output|no-output|tasks|copy TEXT", isInstant: true, run: (*Run).expect},
-})
+var events = slices.Concat(serviceEvents, hostEvents, commandEvents, undoEvents, joinEvents, secretEvents, lossEvents, editEvents,
+	maintenanceEvents, []event{
+		{usage: "wait 6m|2h", weight: 2, run: func(r *Run, a arguments) {
+			d, _ := time.ParseDuration(a.words[0]) // one of the choices
+			r.backend.Wait(d)
+		}, requires: func(r *Run, a arguments) bool { // hours of restarts take seconds to simulate
+			return a.words[0] == "6m" || len(r.harms) == 0
+		}},
+		{usage: "expect exit|output|no-output|max-lines|tasks|copy TEXT", isInstant: true, run: (*Run).expect},
+	})
 
 // expect checks a script's own expectation of the last command, or of the cluster.
 func (r *Run) expect(a arguments) {
@@ -92,6 +93,9 @@ func (r *Run) expect(a arguments) {
 		holds = strings.Contains(output, text)
 	case "no-output":
 		holds = !strings.Contains(output, text)
+	case "max-lines":
+		limit, _ := strconv.Atoi(text) // 0 fails
+		holds = strings.Count(r.last.Stdout, "\n") <= limit
 	case "tasks":
 		holds = text == r.describeTasks()
 	case "copy":

@@ -12,7 +12,7 @@ import (
 
 // hostEvents are what happens to hosts, the swarm and the storage.
 var hostEvents = []event{
-	{usage: "hosts 1|3 0|1|2|3", run: (*Run).createHosts},
+	{usage: "hosts 1|3 0|1|2|3|27", run: (*Run).createHosts},
 	{usage: "prefer HOST", weight: 2, run: func(r *Run, a arguments) { r.backend.Prefer(a.host.name) }},
 	{usage: "drain-briefly HOST", weight: 3, needsManager: true, requires: takesTasks, run: func(r *Run, a arguments) {
 		r.docker("node update --availability drain " + a.host.name)
@@ -33,7 +33,8 @@ var hostEvents = []event{
 	{usage: "reinstall HOST", weight: 3, isHarmful: true, requires: isInSwarm, run: func(r *Run, a arguments) {
 		stored := r.storedWrites()
 		r.backend.Reinstall(a.host.name)
-		a.host.isEmpty, a.host.lacksShare = true, false
+		a.host.isEmpty, a.host.lacksShare, a.host.mishap = true, false, ""
+		delete(r.maintenance.before, a.host)
 		r.provision(a.host)
 		r.destroyed = slices.Concat(r.destroyed, a.host.deleted, without(stored, r.storedWrites()))
 		r.forgetLostCopies()

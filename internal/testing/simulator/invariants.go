@@ -96,9 +96,10 @@ func (r *Run) expectNoAlarm(result Result, alarm string, p *savedPlan) {
 	r.noteReported(alarm)
 }
 
-// checkNeedsNoApproval checks that a plan without a request needs an approval only after a harmful event.
+// checkNeedsNoApproval checks that a plan without a request needs an approval only after a harmful event. An
+// upgrade may need one at any time, because it waits until a recovery is over.
 func (r *Run) checkNeedsNoApproval(p *savedPlan) {
-	if codes := apply.NeedsApproval(p.Plan); len(codes) > 0 && len(r.harms) == 0 {
+	if codes := apply.NeedsApproval(p.Plan); len(codes) > 0 && len(r.harms) == 0 && !p.Maintains() {
 		r.report(FalseAlarm, r.mentionedIn(r.last.output()), codes[0], "the plan asks for an approval after harmless events")
 	}
 }

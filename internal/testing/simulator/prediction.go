@@ -28,7 +28,7 @@ func (r *Run) predictionOf(p *plan.Plan) (predicted prediction) {
 // checkPrediction checks that an apply has ended as its plan said, if nothing has happened in between. An apply that
 // has got further approvals, or has first finished another run, is compared with the plan that it has printed itself.
 func (r *Run) checkPrediction(saved *savedPlan, hasPlannedAgain bool, result Result) {
-	isUndisturbed := result.Hit == "" && saved.changesBefore == r.changes
+	isUndisturbed := result.Hit == "" && saved.changesBefore == r.changes && !r.hampersMaintenance(saved.Plan)
 	if !isUndisturbed {
 		return
 	}

@@ -22,6 +22,7 @@ const (
 	ClearedProblem Invariant = "cleared-problem"
 	LeftLock       Invariant = "left-lock"
 	StaleAdvice    Invariant = "stale-advice"
+	WrongRestart   Invariant = "wrong-restart"
 	Unexpected     Invariant = "unexpected"
 
 	WrongPrediction Invariant = "wrong-prediction"
@@ -92,6 +93,8 @@ type Run struct {
 	// changes counts the events and the applies that may have made an earlier plan out of date.
 	changes         int
 	wrongPrediction *Violation
+
+	maintenance maintenanceModel
 }
 
 type host struct {
@@ -101,6 +104,8 @@ type host struct {
 	lacksShare bool
 	// deleted are the writes whose only copy a person has removed there. The loss of the disk would have taken them, too.
 	deleted []string
+	// mishap is what goes wrong when requeen next reboots or upgrades the host, or "".
+	mishap Mishap
 }
 
 // NewRun begins a script. dir is the working directory of requeen.

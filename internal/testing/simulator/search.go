@@ -15,7 +15,8 @@ var serviceNames = []string{"shop", "wiki", "blog", "forum", "chat", "photos"}
 
 // faultTargets are the calls at which random search injects faults, with about how many of them one run makes.
 var faultTargets = []Fault{{Nth: 300}, {Pattern: "POST", Nth: 12}, {Pattern: "POST /services", Nth: 4}, {Pattern: "POST /swarm", Nth: 5},
-	{Pattern: "storage", Nth: 60}, {Pattern: "storage write", Nth: 10}, {Pattern: "RestoreData", Nth: 5}, {Pattern: "Guarded", Nth: 8}}
+	{Pattern: "storage", Nth: 60}, {Pattern: "storage write", Nth: 10}, {Pattern: "RestoreData", Nth: 5}, {Pattern: "Guarded", Nth: 8},
+	{Pattern: "RestartStatus", Nth: 40}, {Pattern: "POST /nodes", Nth: 4}}
 
 // drawer draws the lines of a script. It chooses among the hosts and services that the run has by then.
 type drawer struct {
@@ -87,7 +88,11 @@ func (d drawer) followUps() []string {
 	favourite := d.run.service(d.favourite)
 	switch r := d.run; {
 	case r.fault != Fault{}:
-		return []string{"apply", "backup", "restore", "move"}
+		return []string{"apply", "backup", "restore", "move", "rolling-reboot", "upgrade"}
+	case r.event == "mishap" || r.event == "require-reboot":
+		return []string{"rolling-reboot", "upgrade"}
+	case (r.event == "rolling-reboot" || r.event == "upgrade") && r.last.Status != 0:
+		return []string{"clone", "rolling-reboot", "redeploy", "check"}
 	case r.event == "save-plan" || r.event == "plan-drain":
 		return []string{"deploy", "remove", "redeploy", "scale"}
 	case r.saved != nil && !slices.Contains(r.Script, "apply-saved"):

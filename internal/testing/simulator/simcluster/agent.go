@@ -93,13 +93,14 @@ func (s *swarm) register(tx store.Tx, n *api.Node, m *machine) {
 		m.takeRole(s, n.Role)
 	}
 	m.node.peers = s.peers()
-	if n.Status.State == api.NodeStatus_READY && n.Description.Hostname == m.hostname && n.Status.Addr == m.address {
+	isReady := n.Status.State == api.NodeStatus_READY && n.Status.Addr == m.address
+	if isReady && n.Description.Hostname == m.hostname && n.Description.Engine.EngineVersion == m.restarts.engineVersion {
 		return
 	}
 	n.Status = api.NodeStatus{State: api.NodeStatus_READY, Addr: m.address}
 	n.Description = &api.NodeDescription{Hostname: m.hostname, Platform: &api.Platform{Architecture: "x86_64", OS: "linux"},
 		Resources: &api.Resources{NanoCPUs: 4e9, MemoryBytes: 8 << 30}, TLSInfo: &api.NodeTLSInfo{TrustRoot: s.root.Certs},
-		Engine: &api.EngineDescription{EngineVersion: engineVersion}}
+		Engine: &api.EngineDescription{EngineVersion: m.restarts.engineVersion}}
 	must(store.UpdateNode(tx, n))
 }
 

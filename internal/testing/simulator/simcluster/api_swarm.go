@@ -50,7 +50,8 @@ func (m *machine) managedSwarm() (*swarm, error) {
 
 func engineInfo(r request) (system.Info, error) {
 	m := r.host
-	info := system.Info{Name: m.hostname, ServerVersion: engineVersion, DockerRootDir: dataRoot, OSType: "linux", Architecture: "x86_64",
+	info := system.Info{Name: m.hostname, ServerVersion: m.restarts.engineVersion, DockerRootDir: dataRoot,
+		OSType: "linux", Architecture: "x86_64",
 		NCPU: 4, MemTotal: 8 << 30, ContainersRunning: lists.Count(m.containers, func(o *container) bool { return o.isRunning }),
 		SystemTime: time.Now().Format(time.RFC3339Nano), Swarm: swarmtypes.Info{LocalNodeState: swarmtypes.LocalNodeStateInactive}}
 	if !m.node.isActive {

@@ -110,9 +110,7 @@ func (c *Cluster) PowerOff(name string) {
 // PowerOn boots a host again.
 func (c *Cluster) PowerOn(name string) {
 	defer c.lock()()
-	m := c.host(name)
-	m.isUp, m.bootID = true, c.newID()[:32]
-	m.isEngineUp = !m.isHeld()
+	c.host(name).boot()
 }
 
 // Reinstall replaces a host by an empty one with the same name and address.

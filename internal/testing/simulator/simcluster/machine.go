@@ -45,12 +45,15 @@ type machine struct {
 	records state.Host
 	// staged has copies of swarm directories and unpacked data, by the ID of their backup, recovery or restore.
 	staged map[string]*inode
+
+	restarts restarts
 }
 
 func (c *Cluster) newMachine(name, address string) *machine {
 	return &machine{cluster: c, name: name, hostname: name, address: address, machineID: c.newID()[:32], bootID: c.newID()[:32],
 		isUp: true, isEngineUp: true, root: newDirectory(), images: map[string]string{},
-		volumes: map[string]volume.Volume{}, execs: map[string]execResult{}, staged: map[string]*inode{}}
+		restarts: restarts{engineVersion: engineVersion},
+		volumes:  map[string]volume.Volume{}, execs: map[string]execResult{}, staged: map[string]*inode{}}
 }
 
 func (m *machine) isOnShare(name string) bool {
