@@ -16,11 +16,6 @@ var containerdStore = layerFile{"etc/docker/daemon.json", `{"features": {"contai
 
 // CurrentRestic returns the path of sid's restic, which also runs on this machine.
 func CurrentRestic(ctx context.Context, say Progress) (string, error) {
-	unlock, err := lockFile(ctx, filepath.Join(Root, "lock"), "the lock of all labs", say)
-	if err != nil {
-		return "", err
-	}
-	defer unlock()
-	layer, err := ensureLayer(ctx, current, say)
-	return filepath.Join(layer, "root/usr/bin/restic"), err
+	root, err := layerRoot(ctx, current, say)
+	return filepath.Join(root, "usr/bin/restic"), err
 }
