@@ -43,6 +43,7 @@
 //	two nodes, slots, subpaths, other engines     TestRoundTripOfTwoNodes
 //	move                                          TestMoveOfAServer
 //	stores with several members                   TestMembers
+//	a rolling reboot under clients                TestRollingReboot
 //	schedule                                      TestSchedule
 //	bucket and break-in                           TestBreakIn
 //	the README's commands, notifications          TestFirstHour
