@@ -41,6 +41,8 @@ var databaseFigures = []figure{
 	{sectionPostgreSQL, "its restore", "", false},
 }
 
+var rebootFigures = []figure{{sectionReboot, "downtime of a database", "", false}}
+
 //go:embed page.md.tmpl
 var pageTemplate string
 
@@ -75,6 +77,7 @@ func (r *Results) page() (string, error) {
 	values := template.FuncMap{
 		"isMeasured": func(section string) bool { return !slices.Contains(r.missing(), section) },
 		"databases":  func() string { return r.table(databaseFigures) },
+		"reboots":    func() string { return r.table(rebootFigures) },
 		"ours":       func(section, start string) string { return r.row(section, start).Ours.rough() },
 		"other":      func(section, start string) string { return r.row(section, start).Other.rough() },
 	}

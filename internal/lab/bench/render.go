@@ -86,6 +86,9 @@ var about = map[string]struct{ title, method string }{
 	sectionQuorum: {"Lost quorum", "The leader and another manager return with new disks. The clock runs from the moment at which the loss shows until three managers\n" +
 		"are reachable. requeen runs `plan` and `apply`. The documented procedure is a script: `docker swarm init --force-new-cluster`,\n" +
 		"then one join after another. It mostly waits for an election, so a slower machine raises the ratio."},
+	sectionReboot: {"Reboot", "PostgreSQL runs on the worker of a swarm of two nodes. A client inserts a row every 100 ms; downtime is the longest time in which\n" +
+		"none is acknowledged, and no acknowledged row may be lost. requeen runs `apply -reboot -target` for that worker, and the service has no constraint.\n" +
+		"For the plain `systemctl reboot` a constraint keeps the service on its node. A lab's host boots in seconds, so a real server has a lower ratio."},
 	sectionSlowLinks: {"Nodes with slow links", fmt.Sprintf("Three managers and seven workers run a global service, with a volume on each. Each link carries %d Mbit/s each way, and each\n"+
 		"node has %d MB of new data. requeen has the configuration of `requeen init`, an S3 server, and a link without a limit. To compare, ssh reads the\n"+
 		"new files from all nodes at once. For the recovery all hosts lose their disks, and boot at new addresses. The clock runs from `plan` until the\n"+

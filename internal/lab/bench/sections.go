@@ -25,6 +25,7 @@ const (
 	sectionRollback       = "rollback"
 	sectionMove           = "move"
 	sectionQuorum         = "quorum"
+	sectionReboot         = "reboot"
 	sectionSlowLinks      = "slow-links"
 	sectionManyNodes      = "many-nodes"
 )
@@ -60,6 +61,7 @@ var groups = []group{
 	{lab.Options{Name: "bnfiles", Managers: 1}, []part{{sectionManyFiles, (*server).measureManyFiles}}},
 	{lab.Options{Name: "bnmove", Managers: 1}, []part{{sectionRollback, (*server).measureRollback}, {sectionMove, (*server).measureMove}}},
 	{lab.Options{Name: "bnlost", Managers: 3, Workers: 1, DrainManagers: true}, []part{{sectionQuorum, (*server).measureQuorum}}},
+	{lab.Options{Name: "bnboot", Managers: 1, Workers: 1}, []part{{sectionReboot, (*server).measureReboot}}},
 	{lab.Options{Name: "bnslow", Managers: 3, Workers: 7}, []part{{sectionSlowLinks, (*server).measureSlowLinks}}},
 	{lab.Options{Name: "bnmany", Managers: 3, Workers: 21}, []part{{sectionManyNodes, (*server).measureManyNodes}}},
 }
